@@ -1,14 +1,14 @@
-// The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those
-// that changed.
+// Tracks the busy resources: those with a running, queued or aborted operation. With hundreds of them, a step of the
+// executor visits only those that have changed, unless a deadline is due.
 
 import { isIdle, type ResourceState } from "./resource-state.ts";
 
-/** Up to this many are all visited in every step. */
+/** With at most this many busy resources, every step visits them all. */
 export const FEW_BUSY = 32;
 
 export class BusyResources {
   readonly #all = new Set<ResourceState>();
-  /** Changed since the last visit. */
+  /** The resources that have changed since the last visit. */
   readonly #dirty = new Set<ResourceState>();
   #dueMs = Number.POSITIVE_INFINITY;
 
@@ -21,21 +21,21 @@ export class BusyResources {
     return this.#dueMs;
   }
 
-  markDirty(managed: ResourceState): void {
-    this.#all.add(managed);
-    this.#dirty.add(managed);
+  markDirty(state: ResourceState): void {
+    this.#all.add(state);
+    this.#dirty.add(state);
   }
 
   /** Calls `attend` for each resource that may have work to do. */
-  visit(nowMs: number, attend: (managed: ResourceState) => void): void {
+  visit(nowMs: number, attend: (state: ResourceState) => void): void {
     const isAll = this.#all.size <= FEW_BUSY || this.#dueMs <= nowMs;
     let dueMs = isAll ? Number.POSITIVE_INFINITY : this.#dueMs;
-    for (const managed of isAll ? this.#all : this.#dirty) {
-      attend(managed);
-      const { running, awaited } = managed;
+    for (const state of isAll ? this.#all : this.#dirty) {
+      attend(state);
+      const { running, otherCall } = state;
       if (running !== undefined) dueMs = Math.min(dueMs, running.run.deadlineMs, running.pauseUntilMs ?? dueMs);
-      if (awaited !== undefined) dueMs = Math.min(dueMs, awaited.untilMs);
-      if (isIdle(managed)) this.#all.delete(managed);
+      if (otherCall !== undefined) dueMs = Math.min(dueMs, otherCall.untilMs);
+      if (isIdle(state)) this.#all.delete(state);
     }
     if (this.#dirty.size > 0) this.#dirty.clear();
     this.#dueMs = dueMs;

@@ -1,5 +1,5 @@
-// Operator actions and reloads, vetoes, unrecorded monitors and stops of stray copies: single agent calls that leave no
-// history and cannot fail the resource.
+// Runs requests: single agent calls that are not operations, so they leave no history and cannot fail the resource.
+// They are an operator's actions and reloads, vetoes, unrecorded monitors, and stops of stray copies.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
@@ -20,7 +20,10 @@ export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
 export const YIELD_AFTER_MS = 5000;
 
-/** An active service gets a recurring monitor, because a probe that finds it stopped would end its start record. */
+/**
+ * A requested monitor of an active service is sent with this interval, so that it does not count as a probe. A probe
+ * that finds the service stopped would end its start record.
+ */
 const MONITOR_INTERVAL_MS = 10_000;
 
 const STATES: ReadonlyMap<number, string> = new Map([
@@ -31,7 +34,7 @@ const STATES: ReadonlyMap<number, string> = new Map([
 
 /** A request with the resource's configured parameters on this node. */
 export interface ConfiguredRequest extends AgentRequest {
-  /** Undefined if no such service is configured. */
+  /** The configured parameters. Undefined if no such service is configured. */
   readonly parameters: Readonly<Record<string, string>> | undefined;
 }
 
@@ -44,16 +47,16 @@ export interface RequestDeps {
   readonly nodeName: string;
   readonly resources: Map<string, ResourceState>;
   /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
-  readonly occupy: (managed: ResourceState, untilMs: number) => number;
+  readonly occupy: (state: ResourceState, untilMs: number) => number;
   readonly placementOf: (resource: string) => Placement | undefined;
-  readonly markDirty: (managed: ResourceState) => void;
+  readonly markDirty: (state: ResourceState) => void;
   readonly emit: (effect: RequestEffect) => void;
 }
 
 interface PendingRequest {
   readonly request: ConfiguredRequest;
   readonly deadlineMs: number;
-  call: { readonly id: number; readonly managed: ResourceState } | undefined;
+  call: { readonly id: number; readonly state: ResourceState } | undefined;
 }
 
 export class Requests {
@@ -75,7 +78,7 @@ export class Requests {
     else this.#refuse(pending, "busy", `${MAX_REQUESTS} requests wait on ${this.#deps.nodeName}. Try again later.`);
   }
 
-  /** The verb of the request that this call belonged to, if any. */
+  /** Answers the request that this call belonged to, if any, and returns its verb. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
     if (pending !== undefined) this.#respond(pending, responseOf(pending, outcome));
@@ -86,7 +89,10 @@ export class Requests {
     for (const pending of this.#pending) this.#refuse(pending, "interrupted", reason);
   }
 
-  /** `isPrimary` is undefined while a view forms. */
+  /**
+   * Begins the requests that can run, and aborts those that have timed out or delay an operation. `isPrimary` is
+   * undefined while a view forms.
+   */
   advance(isPrimary: boolean | undefined, nowMs: number): void {
     for (const pending of this.#pending) {
       const { resource, timeoutMs } = pending.request;
@@ -105,27 +111,29 @@ export class Requests {
     const { request, deadlineMs } = pending;
     const { nodeName, resources } = this.#deps;
     const { stray } = request;
-    // The new owner of a remote node knows nothing of what is stopped there.
+
+    // The stop of a stray copy needs no earlier operation. The new owner of a remote node has no state for the
+    // resources that are stopped there.
     if (stray !== undefined && !resources.has(stray.id)) resources.set(stray.id, newResourceState(stray.id));
 
-    const managed = this.#instanceOf(request.resource);
-    const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : managed?.latest;
+    const state = this.#instanceOf(request.resource);
+    const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : state?.latest;
     const isAction = request.verb !== "veto" && request.verb !== "monitor";
 
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
-    } else if (managed === undefined || basis === undefined) {
+    } else if (state === undefined || basis === undefined) {
       this.#refuse(pending, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
-    } else if (stray !== undefined && managed.active) {
+    } else if (stray !== undefined && state.active) {
       this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
     } else if (isAction && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
-    } else if (request.verb === "reload" && isIdle(managed) && !managed.active) {
+    } else if (request.verb === "reload" && isIdle(state) && !state.active) {
       this.#refuse(pending, "stopped", `${request.resource} has stopped on ${nodeName} meanwhile.`);
-    } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
-      const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
-      pending.call = { id, managed };
-      if (isAction) managed.observed = undefined;
+    } else if (isIdle(state) && (!isAction || isPrimary === true)) {
+      const id = this.#deps.occupy(state, deadlineMs + ABORT_GRACE_MS);
+      pending.call = { id, state };
+      if (isAction) state.observed = undefined;
 
       const { resource, meta, parameters } = basis;
       const call: AgentCall = {
@@ -133,17 +141,17 @@ export class Requests {
         resource,
         verb: request.verb,
         // A running service keeps the parameters of its latest operation, whatever was configured since.
-        parameters: managed.active ? parameters : request.parameters,
+        parameters: state.active ? parameters : request.parameters,
         meta: { ...withoutNotification(meta), ...request.meta },
         timeoutMs: deadlineMs - nowMs,
-        intervalMs: request.verb === "monitor" && managed.active ? MONITOR_INTERVAL_MS : 0,
+        intervalMs: request.verb === "monitor" && state.active ? MONITOR_INTERVAL_MS : 0,
       };
       const placement = request.verb === "monitor" ? this.#deps.placementOf(resource.id) : undefined;
       this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement) });
     }
   }
 
-  /** For a globally unique clone, prefers an active instance. */
+  /** The resource's state. For a globally unique clone, that of an active instance if there is one. */
   #instanceOf(resource: string): ResourceState | undefined {
     const { resources } = this.#deps;
     const instances = [...resources.values()].filter(({ id }) => id === resource || baseId(id) === resource);
@@ -152,9 +160,9 @@ export class Requests {
 
   #abort(pending: PendingRequest, code: ErrorCode, reason: string, nowMs: number): void {
     if (pending.call !== undefined) {
-      const { id, managed } = pending.call;
-      managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
-      this.#deps.markDirty(managed);
+      const { id, state } = pending.call;
+      state.otherCall = { id, untilMs: nowMs + ABORT_GRACE_MS };
+      this.#deps.markDirty(state);
       this.#deps.emit({ type: "plugin-abort", kind: "resource-agent", id, why: reason });
     }
     this.#refuse(pending, code, reason);
@@ -170,10 +178,13 @@ export class Requests {
   }
 }
 
-/** Nobody waits for the later results of a recurring monitor. */
+/**
+ * When a running request must be aborted, because the coordinator waits for a queued operation. It does not wait for a
+ * recurring monitor that has had its first result.
+ */
 function yieldAtMs({ call }: PendingRequest): number | undefined {
-  const awaited = call?.managed.queue.find(
-    ({ recurring, operation }) => !recurring || call.managed.recurring.get(operation.operationKey)?.last === undefined,
+  const awaited = call?.state.queue.find(
+    ({ recurring, operation }) => !recurring || call.state.recurring.get(operation.operationKey)?.last === undefined,
   );
   return awaited && awaited.arrivedMs + YIELD_AFTER_MS;
 }
@@ -187,8 +198,11 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !name.startsWith("notify_")));
 }
 
-/** As with a probe, an agent that cannot run here has started nothing here. */
-function stateOf({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
+/**
+ * The answer to a requested monitor. If the agent cannot run here and the resource was not active, the answer is
+ * "stopped", as for a probe.
+ */
+function monitorResponse({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
   const isUnusable = !wasActive && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
   const text = isUnusable ? "stopped" : STATES.get(withoutDegradation(rc));
   return text === undefined ? { outcome: "refused", code: "agent-refused", reason } : { outcome: "done", text };
@@ -196,7 +210,7 @@ function stateOf({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome
 
 function responseOf({ request: { verb }, call }: PendingRequest, outcome: AgentOutcome): RequestOutcome {
   const exit = exitStatusOf(outcome, false);
-  if (verb === "monitor" && exit.status === "done") return stateOf(exit, call?.managed.active === true);
+  if (verb === "monitor" && exit.status === "done") return monitorResponse(exit, call?.state.active === true);
   if (verb === "reload" && outcome.outcome === "error" && outcome.code === "unimplemented")
     return { outcome: "refused", code: "reload-unsupported", reason: outcome.reason };
   if (outcome.outcome === "done") return { outcome: "done", text: outcome.reason ?? "" };

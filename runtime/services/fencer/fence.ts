@@ -8,19 +8,22 @@ import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
-import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
+import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type LevelEntry } from "./types.ts";
 
 export interface DeviceFailure {
   readonly device: string;
-  /** Undefined if no member may use the device. */
+  /** The node that called the device. Undefined if no member may use it. */
   readonly by: string | undefined;
   readonly reason: string;
 }
 
-/** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
+/**
+ * A fence in progress. It ends when it is confirmed or has failed. The power-on of a reboot is separate (power-ons.ts).
+ */
 export interface Fence {
   readonly target: string;
   action: FenceAction;
+  /** The power state that completes the fence: "off" for a reboot too. */
   readonly want: "off" | "on";
   readonly timeoutMs: number;
   readonly cause: Cause;
@@ -35,30 +38,37 @@ export interface Fence {
   readonly startedMs: number;
   readonly epochMs: number;
   /** The fencing levels to try, of all rounds so far. The first whose devices all succeed is enough. */
-  levels: readonly (readonly Task[])[];
+  levels: readonly (readonly LevelEntry[])[];
   levelIndex: number;
-  taskIndex: number;
-  /** A command was sent to some device. */
+  entryIndex: number;
+  /** A command was sent to a device. The wait for a watchdog does not count. */
   hasBegun: boolean;
   /** The only cause is the target's absence. */
   isForAbsence: boolean;
   /**
-   * "queue": the device is busy. "settle": all devices read "off", but the machine may still run. "silence": waiting
-   * for its heartbeats to stop.
+   * What the fence waits for. "delay": the end of its initial delay. "queue": a free device. "device": the device's
+   * answer. "settle": the end of the settle time, because the machine may still run although all devices read "off".
+   * "silence": the end of the target's heartbeats.
    */
   phase: "delay" | "queue" | "device" | "settle" | "silence";
-  /** Present in the phase "device". */
+  /**
+   * The work on the current device. Present in the phase "device", and during an early reading in the phase "delay".
+   */
   switching: Switching | undefined;
   /** End of the delay or of the settle time. */
   wakeMs: number | undefined;
-  /** Of the level's devices that have read "off", in order. */
+  /** The settle time and minimum off time of each device of the level that has read "off", in order. */
   timings: OffTiming[];
   /** When the level's last device read "off". After that, devices are only read, to verify that the power stays off. */
   offSinceMs: number | undefined;
   /** The target's incarnation at the last off command. It and all earlier ones have ended once the power reads off. */
   incarnation: Incarnation;
-  /** Its incarnation at the last power reading. A later one has ended too if it is silent. */
+  /**
+   * The target's incarnation at the last power reading. It may be later than `incarnation`, and then counts as ended
+   * only if it is silent.
+   */
   incarnationAtReading: Incarnation;
+  /** The node that made the last call. */
   by: string | undefined;
   readonly failures: DeviceFailure[];
   /** The levels of the current round in which a device has failed, as `deviceIds`. */
@@ -71,22 +81,25 @@ export interface Fence {
   endsByMs: number | undefined;
 }
 
-export function levelOf(fence: Fence): readonly Task[] {
+export function levelOf(fence: Fence): readonly LevelEntry[] {
   return fence.levels[fence.levelIndex] ?? [];
 }
 
-export function taskOf(fence: Fence): Task | undefined {
-  return levelOf(fence)[fence.taskIndex];
+export function currentEntry(fence: Fence): LevelEntry | undefined {
+  return levelOf(fence)[fence.entryIndex];
 }
 
-/** With redundant supplies, power is lost only with the last one, so the longest time counts from then. */
+/**
+ * The longest settle time or minimum off time among the level's devices. It counts from the last "off", because a
+ * machine with redundant supplies loses power only then.
+ */
 export function longest({ timings }: Fence, time: keyof OffTiming): number {
   return Math.max(0, ...timings.map((timing) => timing[time]));
 }
 
 export function formatProgress(fence: Fence, nowMs: number): string {
   const { target, phase, wakeMs = nowMs, switching } = fence;
-  const device = (taskOf(fence) ?? levelOf(fence)[0])?.device;
+  const device = (currentEntry(fence) ?? levelOf(fence)[0])?.device;
   const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
   const progress = {
     delay: `begins in ${wait}`,
@@ -139,7 +152,7 @@ export function newFence(
     timeoutMs,
     isAwaited: byHand === true,
     levelIndex: 0,
-    taskIndex: 0,
+    entryIndex: 0,
     hasBegun: false,
     phase: "queue",
     switching: undefined,
@@ -162,15 +175,15 @@ export function levelsFor(
   target: string,
   isUsable: (device: FenceDevice) => boolean,
   moment?: Moment,
-): Task[][] {
+): LevelEntry[][] {
   const devices = readDevices(cib, moment);
   const levels = readLevels(cib, target, moment);
   if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device }]);
 
   return levels.flatMap(({ devices: ids }) => {
     const found = ids.flatMap((id) => devices.find((device) => device.id === id) ?? []);
-    const tasks = found.filter((device) => serves(device, target)).map((device) => ({ device }));
+    const entries = found.filter((device) => serves(device, target)).map((device) => ({ device }));
     // Skip a level with a missing device, or with one for other nodes, which would switch the wrong machine.
-    return tasks.length === ids.length && tasks.length > 0 ? [tasks] : [];
+    return entries.length === ids.length && entries.length > 0 ? [entries] : [];
   });
 }

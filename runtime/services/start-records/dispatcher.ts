@@ -1,15 +1,15 @@
 // The dispatcher of agent calls, for plugins and scripts alike: chooses the agent and parameters of each call, and
 // maintains the start records.
 //
-// Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and
-// stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
+// Only a start or reload uses the configuration. A resource that has a record is monitored and stopped as it was
+// started, and stays recorded until it is seen stopped or is released. README.md has the terms and the reasons.
 
 import { given } from "../../kernel/objects.ts";
 import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD, STRAY_STOP } from "../calls.ts";
 import type { Steps } from "./invocation.ts";
 import { Job, type NodeMemory } from "./job.ts";
 import { monitor } from "./monitors.ts";
-import { stateAfter } from "./obstacles.ts";
+import { recordedStateAfter } from "./obstacles.ts";
 import { configuredAs, type StartRecords } from "./records.ts";
 import { asRecorded, requestedReload } from "./requested-reloads.ts";
 import { act, invokeConfigured } from "./secrets.ts";
@@ -17,7 +17,7 @@ import { isStarting, recordFailedReload, reload, start } from "./starts.ts";
 import { end, nothingToStop, stop } from "./stops.ts";
 import { unfinishedAfter } from "./unfinished.ts";
 
-/** One call of the executor. */
+/** One call of the executor, as steps for the plugin host to perform. */
 export interface Dispatch {
   readonly steps: Steps;
   /** The outcome if the call times out or is aborted. `steps` must not be resumed then. */
@@ -28,7 +28,7 @@ export class Dispatcher {
   readonly #node: NodeMemory;
 
   constructor(records: StartRecords, operationParameters: NodeMemory["operationParameters"]) {
-    this.#node = { records, operationParameters, endings: new Map() };
+    this.#node = { records, operationParameters, readBacks: new Map() };
   }
 
   dispatch(call: AgentCall): Dispatch {
@@ -38,6 +38,7 @@ export class Dispatcher {
 }
 
 function* perform(job: Job): Steps {
+  // A stray copy has no record, so its stop uses the configuration. If there is a record, the copy is no stray.
   if (STRAY_STOP in job.call.meta) {
     if (job.mayRun) return { outcome: { outcome: "error", code: "generic", reason: "The cluster runs it there." } };
     return yield* invokeConfigured(job, configuredAs(job.call));
@@ -66,8 +67,8 @@ function* performVerb(job: Job): Steps {
       job.forget();
       return { outcome: { outcome: "done" } };
     default: {
-      const as = job.asStarted();
-      return yield* as === undefined ? invokeConfigured(job, configuredAs(call)) : act(job, as);
+      const basis = job.asStarted();
+      return yield* basis === undefined ? invokeConfigured(job, configuredAs(call)) : act(job, basis);
     }
   }
 }
@@ -81,12 +82,13 @@ function interrupted(job: Job, outcome: AgentOutcome & { readonly reason: string
   return isUntriedStop ? nothingToStop(job, outcome.reason) : outcome;
 }
 
+/** Writes to the record what the outcome says about the service's state and its unfinished operation. */
 function recordState(job: Job, outcome: AgentOutcome): void {
   const { call, record } = job;
   if (record === undefined) return;
 
   const { state: stateBefore, unfinished: unfinishedBefore, ...rest } = record;
-  const state = stateAfter(call, outcome, record);
+  const state = recordedStateAfter(call, outcome, record);
   const unfinished = unfinishedAfter(call, outcome, record);
   if (state !== stateBefore || unfinished !== unfinishedBefore)
     job.update({ ...rest, ...given({ state, unfinished }) });

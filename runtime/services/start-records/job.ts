@@ -5,17 +5,18 @@ import { given } from "../../kernel/objects.ts";
 import type { AgentCall } from "../calls.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import { sameParameters } from "../operation.ts";
-import type { Attempt, Invocation, Revisions, SecretReading, Steps, Terms } from "./invocation.ts";
+import type { AgentTerms, Attempt, Invocation, Revisions, SecretReading, Steps } from "./invocation.ts";
 import { identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
 import { changingVerb } from "./unfinished.ts";
 
 /**
- * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
- * the configuration.
+ * A plugin's stop or demotion that the executor has yet to read back. The monitor of that read-back checks only the
+ * result, and does not compare the record with the configuration.
  */
-export interface Ending {
+export interface PendingReadBack {
   readonly verb: "stop" | "demote";
-  readonly as: StartRecord;
+  /** The record with which the agent was called. */
+  readonly basis: StartRecord;
   /** The secrets with which the agent has seen the service just before. */
   readonly witness?: Revisions | undefined;
 }
@@ -23,7 +24,7 @@ export interface Ending {
 /** What the calls of a node share. */
 export interface NodeMemory {
   readonly records: StartRecords;
-  readonly endings: Map<string, Ending>;
+  readonly readBacks: Map<string, PendingReadBack>;
   /** The names of the parameters that the configuration sets for single operations of a resource. */
   readonly operationParameters: (resource: string) => ReadonlySet<string> | undefined;
 }
@@ -31,12 +32,12 @@ export interface NodeMemory {
 export interface InvokeOptions
   extends Partial<Pick<Invocation, "configured" | "isLenient" | "timeShare" | "mayBeBlind">> {
   readonly verb?: "monitor";
-  readonly onBegin?: (terms: Terms, secrets: Revisions) => void;
+  readonly onBegin?: (terms: AgentTerms, secrets: Revisions) => void;
 }
 
 export interface Invoked extends Attempt {
   /** Undefined if the agent did not run. */
-  readonly terms?: Terms;
+  readonly terms?: AgentTerms;
   readonly secrets: Revisions;
 }
 
@@ -44,7 +45,7 @@ export class Job {
   readonly call: AgentCall;
   readonly id: string;
   readonly node: NodeMemory;
-  /** An agent that was never invoked has neither failed nor changed anything. */
+  /** True once the agent has run for this call. Until then, it has neither failed nor changed anything. */
   isInvoked = false;
 
   constructor(call: AgentCall, node: NodeMemory) {
@@ -61,7 +62,7 @@ export class Job {
     return this.node.records.mayRun(this.id);
   }
 
-  /** The record, with the parameters that belong to this operation alone. */
+  /** The record for this call: the parameters of the start, except those that are configured for single operations. */
   asStarted(): StartRecord | undefined {
     const { record, call, node, id } = this;
     if (record === undefined || sameParameters(record.parameters, call.parameters)) return record;
@@ -75,7 +76,7 @@ export class Job {
   }
 
   forget(): void {
-    this.node.endings.delete(this.id);
+    this.node.readBacks.delete(this.id);
     if (this.mayRun) this.node.records.forget(this.id);
   }
 
@@ -85,21 +86,33 @@ export class Job {
     return readings;
   }
 
-  *invoke(as: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
+  /**
+   * Has the host run the agent once. `basis` supplies the agent, parameters, permissions and defaults: it is the start
+   * record, or the configuration in the form of one (`configuredAs`).
+   */
+  *invoke(basis: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
     const { call } = this;
     const { verb = call.verb, isLenient = false, onBegin, ...rest } = options;
-    const servedBy = as.type === recordedType(call.resource) ? undefined : identityOf(this.id, as.type);
-    // Pinned code activates nothing. A start or reload has none, because it uses the configuration.
-    const code = verb === "promote" || verb === "action" ? undefined : as.code;
+    const servedBy = basis.type === recordedType(call.resource) ? undefined : identityOf(this.id, basis.type);
 
-    let terms: Terms | undefined;
+    // Pinned code serves no promotion and no operator's action. Nor does it serve a start or reload, whose basis is the
+    // configuration.
+    const code = verb === "promote" || verb === "action" ? undefined : basis.code;
+
+    let terms: AgentTerms | undefined;
     const attempt = yield {
-      call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters, meta: metaFor(call, as) },
-      permissions: as.permissions,
+      call: {
+        ...call,
+        verb,
+        resource: servedBy ?? call.resource,
+        parameters: basis.parameters,
+        meta: metaFor(call, basis),
+      },
+      permissions: basis.permissions,
       secrets,
       isLenient,
       ...rest,
-      ...given({ code, defaults: as.defaults }),
+      ...given({ code, defaults: basis.defaults }),
       begin: (current) => {
         onBegin?.(current, secrets);
         if (verb !== "monitor") this.#noteBegun();
@@ -113,6 +126,7 @@ export class Job {
     return { ...attempt, outcome, secrets, ...given({ terms }) };
   }
 
+  /** Notes the call in the record as unfinished, if it changes the service's state. */
   #noteBegun(): void {
     const { record } = this;
     const unfinished = changingVerb(this.call);

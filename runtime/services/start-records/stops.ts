@@ -8,50 +8,56 @@ import type { AgentOutcome } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import type { Revisions, Steps } from "./invocation.ts";
-import type { Ending, Job } from "./job.ts";
+import type { Job, PendingReadBack } from "./job.ts";
 import { asRetried } from "./obstacles.ts";
 import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
 import { configuredAs, identityOf, type StartRecord } from "./records.ts";
 import { type Acted, act, confirmStop, invokeConfigured, observe } from "./secrets.ts";
 
-export function* end(job: Job, as: StartRecord): Steps<Acted> {
+/**
+ * Performs a stop, a demotion or the source's half of a migration. For a plugin's stop or demotion, notes that the
+ * executor's next monitor is the read-back.
+ */
+export function* end(job: Job, basis: StartRecord): Steps<Acted> {
   const { call, id, node, mayRun } = job;
   const note = (witness?: Revisions): void => {
     const { verb } = call;
-    const isReadBack = (verb === "stop" || verb === "demote") && isNative(identityOf(id, as.type));
-    if (isReadBack) node.endings.set(id, { verb, as, witness });
+    const isReadBack = (verb === "stop" || verb === "demote") && isNative(identityOf(id, basis.type));
+    if (isReadBack) node.readBacks.set(id, { verb, basis, witness });
   };
 
   const options = { onBegin: () => note() };
-  const attempt: Acted = yield* mayRun ? act(job, as, options) : invokeConfigured(job, as, options);
+  const attempt: Acted = yield* mayRun ? act(job, basis, options) : invokeConfigured(job, basis, options);
   if (attempt.obstacle === undefined) {
     note(attempt.witness);
     return attempt;
   }
 
-  node.endings.delete(id);
+  node.readBacks.delete(id);
   return mayRun ? { ...attempt, ...asRetried(attempt) } : attempt;
 }
 
 export function* stop(job: Job): Steps {
-  const as = job.record ?? configuredAs(job.call);
-  const attempt = yield* end(job, as);
+  const basis = job.record ?? configuredAs(job.call);
+  const attempt = yield* end(job, basis);
   const { outcome, proof, witness } = attempt;
 
   // An agent that cannot work here has started nothing here.
   const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
   if (isRefused && !job.mayRun) return withOutcome(attempt, nothingToStop(job, outcome.reason));
 
-  const isCorrected = as.isUnproven === true && !sameParameters(as.parameters, job.call.parameters);
+  // The stop after a failed start uses that start's parameters. If they have been corrected since, name the way out.
+  const isCorrected = basis.isUnproven === true && !sameParameters(basis.parameters, job.call.parameters);
   if (isCorrected && !hasSucceeded(attempt)) {
     const advice = `This used the parameters of its failed start. If nothing runs: ${commandLine("resource", "release", baseId(job.id))}`;
     return withOutcome(attempt, { ...outcome, reason: `${outcome.reason ?? ""} (${advice})`.trim() });
   }
 
-  // The executor reads a plugin's stop back. A script verifies its own, but only if it can log in.
+  // The rest is for a script's successful stop, since the executor reads a plugin's stop back. A script verifies its
+  // own stop, but only if it can log in.
   if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
   if (proof !== undefined) {
-    const check = yield* confirmStop(job, as, witness);
+    const check = yield* confirmStop(job, basis, witness);
     const reading = readingOf(check.outcome);
     if (proof === "stopped" ? reading !== "stopped" : reading === "active") {
       const reason = `Its monitor does not confirm the stop. Check its secrets. ${check.outcome.reason ?? ""}`.trim();
@@ -63,19 +69,21 @@ export function* stop(job: Job): Steps {
   return attempt;
 }
 
+/** The answer to the stop of a resource that has no record, and whose agent cannot run. */
 export function nothingToStop(job: Job, why = ""): AgentOutcome {
   job.forget();
   const reason = `It was never started here, so nothing had to be stopped. ${why}`;
   return { outcome: "state", state: "stopped", reason };
 }
 
-export function* readBack(job: Job, { verb, as, witness }: Ending): Steps {
-  const attempt = yield* verb === "stop" ? confirmStop(job, as, witness) : observe(job, as);
+/** Monitors a service after a plugin's stop or demotion. "Stopped" ends the record. */
+export function* readBack(job: Job, { verb, basis, witness }: PendingReadBack): Steps {
+  const attempt = yield* verb === "stop" ? confirmStop(job, basis, witness) : observe(job, basis);
   if (attempt.obstacle !== undefined) return asRetried(attempt);
 
   const { outcome } = attempt;
   const isDemoted = verb === "demote" && outcome.outcome === "state" && outcome.state === "running";
   if (readingOf(outcome) === "stopped") job.forget();
-  else if (isDemoted) job.node.endings.delete(job.id);
+  else if (isDemoted) job.node.readBacks.delete(job.id);
   return attempt;
 }

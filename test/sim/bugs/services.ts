@@ -4,7 +4,7 @@ import { insert, replace } from "./patch.ts";
 
 export const SERVICES_PATCHES = {
   "aborted-call-not-awaited": [
-    replace("services/executor/executor.ts", "|| «managed.awaited !== undefined») return;", "false"),
+    replace("services/executor/executor.ts", "|| «state.otherCall !== undefined») return;", "false"),
   ],
   "failed-action-confirmed": [
     replace("services/controller/transition/engine.ts", "if («failed») { run.fail(", "false"),
@@ -99,7 +99,7 @@ export const SERVICES_PATCHES = {
   ],
   "attribute-ack-before-commit": [replace("services/attributes/attributes.ts", "waits = «dampeningMs === 0»", "false")],
   "tickets-not-merged": [replace("services/tickets/tickets.ts", "nodeStates.flatMap(recordsIn)", "[]")],
-  "stop-uses-configuration": [replace("services/start-records/stops.ts", "const as = «job.record» ??", "undefined")],
+  "stop-uses-configuration": [replace("services/start-records/stops.ts", "const basis = «job.record» ??", "undefined")],
   "stop-needs-secret": [replace("services/start-records/stops.ts", "«mayRun» ? act(", "false")],
   "refused-probe-means-stopped": [
     replace("services/start-records/monitors.ts", "(«job.mayRun») return call.isPartOfStart", "false"),

@@ -1,7 +1,7 @@
-// Fences a remote node by its watchdog: the promised time runs once nobody can renew its lease.
+// Fences a remote node by its watchdog: waits for the promised time, counted from when no member can renew its lease.
 //
-// Each member of the view must have confirmed that it grants none, and each member that has left the view must be known
-// to be off.
+// For that, each member of the view must have confirmed that it grants the node no lease, and each member that has left
+// the view must be known to be off.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -29,8 +29,9 @@ interface Wait extends RemoteFence {
   readonly isFenced: (cib: Element) => boolean;
   /** The view in which the members were asked. */
   viewNumber: number | undefined;
+  /** The members that have not yet confirmed that they withhold the lease. */
   unconfirmed: Set<NodeId>;
-  /** Undefined while the wait is suspended. */
+  /** When the promised time began to run. Undefined while the wait is suspended. */
   sinceMs: number | undefined;
   untilMs: number | undefined;
 }
@@ -70,11 +71,11 @@ export class RemoteWaits {
     });
   }
 
-  /** Returns the messages that let the members grant leases again. */
-  abort(callId: number, standing: QuorumState | undefined): LeaseSend[] {
+  /** Ends a wait. Returns requests to withhold the lease for 0 ms, which let the members grant it again. */
+  abort(callId: number, quorumState: QuorumState | undefined): LeaseSend[] {
     const wait = this.#waits.get(callId);
     this.#waits.delete(callId);
-    return wait?.viewNumber === undefined || standing === undefined ? [] : this.#ask(wait, standing, wait.endMs);
+    return wait?.viewNumber === undefined || quorumState === undefined ? [] : this.#ask(wait, quorumState, wait.endMs);
   }
 
   confirm(from: NodeId, { callId, viewNumber }: LeaseMessage): void {
@@ -83,14 +84,19 @@ export class RemoteWaits {
   }
 
   /** Returns the requests to the members of a new view, and the fences that are complete. */
-  settle(cib: Element, standing: QuorumState | undefined, nowMs: number): { sends: LeaseSend[]; ended: WaitEnd[] } {
+  reconcile(
+    cib: Element,
+    quorumState: QuorumState | undefined,
+    nowMs: number,
+  ): { sends: LeaseSend[]; ended: WaitEnd[] } {
     const sends: LeaseSend[] = [];
     const ended: WaitEnd[] = [];
     for (const wait of this.#waits.values()) {
-      const isQuorate = standing?.established === true && standing.quorate;
-      if (isQuorate && wait.viewNumber !== standing.view.id.number) sends.push(...this.#ask(wait, standing, nowMs));
+      const isQuorate = quorumState?.established === true && quorumState.quorate;
+      if (isQuorate && wait.viewNumber !== quorumState.view.id.number)
+        sends.push(...this.#ask(wait, quorumState, nowMs));
 
-      const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, standing);
+      const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, quorumState);
       const promise = promiseOfNode(cib, wait.node);
       wait.sinceMs = isRunning ? (wait.sinceMs ?? nowMs) : undefined;
       wait.untilMs = promise && wait.sinceMs !== undefined ? wait.sinceMs + waitMsFor(promise) : undefined;
@@ -118,6 +124,7 @@ export class RemoteWaits {
     }));
   }
 
+  /** True if a node outside the view may still be running, and so may still grant leases. */
   #hasLostMember(cib: Element, { view }: QuorumState): boolean {
     return this.#config.nodes.some(({ id }) => {
       const isSeen = nodeState(cib, `${id}`) !== undefined;
