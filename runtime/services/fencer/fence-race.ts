@@ -8,7 +8,7 @@
 //
 // When services move, the nodes swap their turns. But they learn of the move at different times, and two nodes with the
 // same turn would power each other off. So the swap goes in steps, by way of a third turn, and only one node changes in
-// each step. docs/internals/quorum.md has the table.
+// each step. runtime/kernel/quorum/README.md has the table.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId, View, ViewMember } from "../../kernel/membership/view.ts";
