@@ -1,6 +1,6 @@
 // Decides whether a service that moves between two nodes finds its data. It uses their surveys, in which each node
 // lists the service's data paths and the storage that they lie on. Commands and the readiness assessment share it. See
-// docs/plugins/service-paths.md.
+// docs/reference/service-path-rules.md.
 
 import { Check } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
