@@ -84,7 +84,7 @@ export interface RunningNode {
   reload(): void;
   /** Moves resources away, leaves the view, and resolves `ended`. */
   shutdown(): void;
-  /** The process must exit with this code (os/errors.ts). */
+  /** Resolves when the node has ended. The process must then exit with that code (os/errors.ts). */
   readonly ended: Promise<NodeEnd>;
   /** Releases resources after `ended`. */
   close(): Promise<void>;
@@ -92,7 +92,7 @@ export interface RunningNode {
   restart(): Promise<RunningNode>;
 }
 
-/** What outlasts an incarnation. */
+/** The parts that belong to the process, and so are kept when it starts a new incarnation of the node. */
 interface ProcessParts {
   readonly log: ProcessLog;
   readonly secrets: KnownSecrets;
@@ -100,7 +100,7 @@ interface ProcessParts {
   readonly manager: ServiceManager | undefined;
 }
 
-/** Run in reverse order. */
+/** The functions that release what an incarnation has opened. They run in reverse order. */
 type Closers = (() => Promise<void> | void)[];
 
 function exitPromise() {
@@ -112,7 +112,7 @@ function exitPromise() {
 }
 
 /**
- * `hasPrograms`: programs of an earlier process's unfinished operations may still run.
+ * Starts a node. `hasPrograms`: programs of an earlier process's unfinished operations may still run.
  * @throws SystoleError if the node cannot start; nothing is left running.
  */
 export async function startNode(config: NodeConfig, hasPrograms = true): Promise<RunningNode> {
@@ -166,8 +166,8 @@ function openConfiguredAudit({ audit: file }: NodeConfig, log: Log, closers: Clo
 }
 
 /**
- * The groups that may use the control socket. Without native calls the caller cannot be identified, so only the owner
- * may.
+ * The groups that may use the control socket. Without native calls a caller cannot be identified, so only the node's
+ * own user has access then.
  */
 async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
   const [readOnly, change] = await findGroups([access.readOnly, access.change]);
@@ -182,7 +182,7 @@ function memberPluginSettings(config: NodeConfig) {
   return { ...pluginSettings(config, self.name), alertFolders, fenceFolders, dropInDirectory, ...given({ arbiter }) };
 }
 
-/** Opens the fault boundary, and what the observers share. */
+/** Opens the fault boundary around the code that only reports (node/observers.ts), and what that code shares. */
 function openObservers({ log, secrets }: ProcessParts, closers: Closers) {
   const subscribers = new EventLog();
   const jobs = new JobRunner();
@@ -259,7 +259,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
   const report = () => handlers.status({}, OWNER);
   deps.observers.attach("metrics", (scope) => observeMetrics(scope, { ...deps, report }));
-  // This is no observer: without it, a client would go on showing an outdated status.
+  // Not attached as an observer, which may be disabled: a client would then go on showing an outdated status.
   const stopListening = host.events.listen({ changed: () => subscribers.changed() });
 
   return async () => {
@@ -337,6 +337,10 @@ function openService(
   };
 }
 
+/**
+ * Opens and connects the parts of one incarnation, and starts it. The parts depend on each other, so some callbacks
+ * name a part that is created further down.
+ */
 async function assemble(
   config: NodeConfig,
   keys: KeyFiles,

@@ -20,15 +20,17 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   guardStart();
   const { caseTwinError, loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
-  // Before loading the rest, which takes seconds at normal priority on a busy machine.
+  // Raise the priority before loading the other modules, which takes seconds at normal priority on a busy machine.
   const priority = raisePriority(config);
   const { startNode } = await import("./main.ts");
   const twins = caseTwinError(config);
   if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
+
   const { onStarted, hasPrograms } = await prepareProcess(config.stateDirectory);
   const { bindToCorosync, resumeWithCorosync } = await import("./node/corosync-unit.ts");
   const unbound = await bindToCorosync(config);
   let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) }, hasPrograms);
+
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
   if (unbound !== undefined) node.log.write("warn", unbound, { code: "corosync-unit" });
   logPriority(node.log, config, priority);
@@ -60,6 +62,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   return code;
 }
 
+/** Whether a node has run with this state directory. If so, names that differ only in case are just a warning. */
 function hasRun(stateDirectory: string): boolean {
   return existsSync(stateDirectory) && readdirSync(stateDirectory).length > 0;
 }

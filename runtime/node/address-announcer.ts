@@ -1,5 +1,6 @@
-// In the unfenced mode, announces a virtual IP again once no other member has it. Neighbours may have learned the other
-// side's hardware address in a partition, and an agent announces only when it starts.
+// Announces a virtual IP again after a partition has healed. In the unfenced mode, both sides of a partition run the
+// address, so neighbours may have learned the other side's hardware address. The agent announces only when it starts,
+// so this node does it once no other member has the address.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
@@ -11,13 +12,15 @@ import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { bindingOn, virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import { activeResources } from "../services/controller/status/history.ts";
 
-/** Repeated, because any packet may be lost. */
+/** When the announcements are sent. There are several, because any packet may be lost. */
 export const ANNOUNCE_AFTER_MS = [0, 200, 1_000, 3_000] as const;
 
 export interface AnnouncerDeps {
   readonly self: { readonly id: number; readonly name: string };
   readonly host: { readonly cib: Element; readonly standing: QuorumState | undefined };
-  /** Returns a reason if it fails. Does nothing for an address that this machine lacks. */
+  /**
+   * Sends one announcement, and returns the reason if that fails. Does nothing for an address that this machine lacks.
+   */
   readonly announce: (address: string) => string | undefined;
   readonly warn: (text: string) => void;
   readonly timers: Pick<Timers, "after">;
@@ -42,7 +45,7 @@ export class AddressAnnouncer {
     const { cib, standing } = host;
     if (standing?.established !== true || !isUnfenced(cib)) return;
 
-    // A node that has restarted no longer knows what it had.
+    // A member that has restarted counts as new: it no longer knows which addresses it had.
     const members = standing.view.members.map(({ id, incarnation }) => `${id}:${incarnation}`);
     const hasNewMember = members.some((member) => !this.#members.includes(member));
     const status = childNamed(cib, "status");

@@ -46,7 +46,7 @@ export class AgentLink {
     this.#input({ type: "recheck", resource, afterMs, isEvent });
   }
 
-  /** Tells what to report if that call times out. */
+  /** Sets the text to report if the call with this id times out. */
   diagnose(callId: number, text: string): void {
     this.#input({ type: "diagnosis", callId, text });
   }

@@ -1,7 +1,9 @@
-// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here.
+// Watches the network links that virtual IPs with `follow-carrier` need, whether or not they run here. While a link is
+// down or unsteady, a node attribute says so.
 //
-// An agent could not do this: it runs only where its resource does. Network cards that notice one outage further apart
-// than the delay below can cause one needless move. `follow-carrier` is a meta attribute, so that it restarts nothing.
+// An agent could not do this, because it runs only where its resource does. Network cards that notice one outage
+// further apart than the delay below can cause one needless move. `follow-carrier` is a meta attribute, so that it
+// restarts nothing.
 
 import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
@@ -50,7 +52,7 @@ class Link {
     this.#hasCarrier = hasCarrier;
   }
 
-  /** Until then it is unsteady. */
+  /** The time until which the link counts as unsteady. */
   get settlesMs(): number {
     const holdMs = backoff(Math.max(0, this.#losses - 1), FIRST_HOLD_MS, MAX_HOLD_MS);
     return this.#sinceMs + (this.#hasCarrier ? holdMs : LOSS_DELAY_MS);
@@ -69,6 +71,7 @@ class Link {
   }
 }
 
+/** A virtual IP with `follow-carrier`: the node attribute that reports on its link, and how that link is checked. */
 interface Followed {
   readonly attribute: string;
   /** Resources on the same link share its history. */
@@ -94,7 +97,7 @@ export class Carriers {
   readonly #deps: CarrierDeps;
   #links = new Map<string, Link>();
   #followed: readonly Followed[] = [];
-  /** By attribute: the last value that was sent, and the one in the CIB at that time. */
+  /** By attribute: the last value that was sent, and the value that the CIB had at that time (`over`). */
   readonly #sent = new Map<string, { readonly value: string | undefined; readonly over: string | undefined }>();
   #seen: readonly unknown[] = [];
   #configuration: Configuration | undefined;
@@ -113,7 +116,7 @@ export class Carriers {
     if (seen.every((part, index) => part === this.#seen[index])) return;
     this.#seen = seen;
 
-    // The node is in the middle of a step.
+    // Deferred, because the node machine is in the middle of a step.
     this.#cancelTimer?.();
     this.#cancelTimer = timers.after(0, () => this.#refresh());
   }
@@ -174,8 +177,9 @@ export class Carriers {
   }
 
   /**
-   * An update is held until it is committed, so it is repeated only if the CIB has changed otherwise, as when the node
-   * has rejoined.
+   * Sends an attribute's value unless the CIB has it, or it is on its way. The node keeps an update until it is
+   * committed, so the same value is sent again only if the CIB's value has changed meanwhile, as when the node has
+   * rejoined.
    */
   #send(name: string, value: string | undefined, published: string | undefined): void {
     const sent = this.#sent.get(name);

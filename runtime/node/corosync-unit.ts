@@ -1,5 +1,5 @@
-// Ties the node's systemd unit to corosync.service while Corosync is its backend. The node then leaves the cluster before
-// Corosync stops, and returns after it. A node that merely lost its backend would be fenced.
+// Ties the node's systemd unit to corosync.service while Corosync is its backend. The node then leaves the cluster
+// before Corosync stops, and returns after it. A node that merely lost its backend would be fenced.
 //
 // The packaged unit cannot have this dependency: a node with another backend must outlive Corosync, as in a migration.
 
@@ -23,7 +23,10 @@ After=${COROSYNC_UNIT}
 const bindingPath = (unit: string): string => `${RUNTIME_UNITS}/${unit}.d/50-corosync.conf`;
 const resumptionPath = (unit: string): string => `${RUNTIME_UNITS}/${COROSYNC_UNIT}.d/50-${unit}.conf`;
 
-/** A node that was disabled meanwhile stays down: the machine may have gone to Pacemaker. */
+/**
+ * The drop-in that makes the next start of Corosync start the node. A node whose unit was disabled meanwhile stays
+ * down: the machine may have gone to Pacemaker.
+ */
 function resumption(unit: string): string {
   return `# Written by Systole, which has stopped with Corosync. Its next start removes this file.
 [Service]
@@ -76,8 +79,8 @@ export async function bindToCorosync(config: Pick<NodeConfig, "transport">): Pro
 }
 
 /**
- * Call after a clean stop. systemd passes on a stop and a restart, but no start. So if the stop of Corosync has caused
- * this one, its next start is made to start the node. Resolves with a warning if that fails.
+ * Makes the next start of Corosync start the node, if the stop of Corosync has stopped it: `PartOf=` passes on a stop
+ * and a restart, but no start. Call after a clean stop. Resolves with a warning if that fails.
  */
 export async function resumeWithCorosync(config: Pick<NodeConfig, "transport">): Promise<string | undefined> {
   const unit = ownUnit();

@@ -1,5 +1,5 @@
-// Listeners that act on what a node learns. They are no observers: an exception in one ends the node. Each function
-// returns one that stops listening.
+// Listeners that act on what a node learns. Unlike observers (observers.ts), they have no fault boundary: an exception
+// in a listener ends the node. Each function here returns a function that stops listening.
 
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
@@ -21,6 +21,7 @@ import type { NetworkLink } from "./network/worker-link.ts";
 import type { NodeHost } from "./node-host.ts";
 import type { StrayAddresses, StrayDeps } from "./stray-addresses/service.ts";
 
+/** Restarts the node if its peers ignore it because a wrong clock has numbered its incarnation. */
 export function endIfOutdated(
   { incarnation, startedMs }: { readonly incarnation: Incarnation; readonly startedMs: number },
   host: NodeHost,
@@ -40,14 +41,15 @@ export function endIfOutdated(
   return stop;
 }
 
-/** Notes the loss of peers, and tells the network which to refuse. */
+/** Notes the loss of peers, and tells the network thread which of their incarnations to refuse. */
 export function watchPeers(host: NodeHost, network: NetworkLink, losses: NodeLosses): () => void {
   return host.events.listen({ event: (event) => losses.note(event), changed: refuseOutdatedPeers(host, network) });
 }
 
 /**
- * A node that hears an older peer only after its first view may be about to fence it. Unless it has been a member, it
- * starts over, and then waits (node/network/older-peers.ts).
+ * Restarts a node that hears a peer of an unsupported older release only after its first view, because it may be about
+ * to fence that peer. After the restart it waits (node/network/older-peers.ts). A node that has run services or had a
+ * peer in its view goes on.
  */
 export function restartForOlderPeers(host: NodeHost): () => void {
   const text = "This node has not joined a cluster yet, and hears a node of an older release. It restarts, and waits.";
@@ -67,6 +69,7 @@ export function restartForOlderPeers(host: NodeHost): () => void {
   });
 }
 
+/** Publishes the state of the links that virtual IPs need, and announces these addresses again after a partition. */
 export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
   const deps = { self, host, timers: realTimers, moment: momentNow };
   const warn = (text: string) => log.write("warn", text, { code: "not-announced" });
@@ -81,7 +84,7 @@ export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log)
   };
 }
 
-/** The code is loaded with the first virtual IP. */
+/** Removes stray copies of virtual IPs (stray-addresses/). That code is loaded only once a virtual IP is configured. */
 export function guardVirtualIps(deps: StrayDeps): () => Promise<void> {
   const { host } = deps;
   let service: Promise<StrayAddresses> | undefined;

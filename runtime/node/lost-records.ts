@@ -1,4 +1,5 @@
-// Restores the start records that a member or a remote node has lost since the boot of its machine.
+// Restores start records that have vanished from the state directory of a member or a remote node. Their copies are in
+// the boot memory: a directory in a memory file system, which lasts until the machine reboots.
 
 import type { Log } from "../os/log.ts";
 import { BootMemory, bootDirectory } from "../plugin-host/mod.ts";

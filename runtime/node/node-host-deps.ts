@@ -1,4 +1,4 @@
-// What the host of a node is made from, and how it ends.
+// The dependencies of `NodeHost` (node-host.ts), and the description of a node's end.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
@@ -27,7 +27,7 @@ export interface NodeHostDeps
   readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
-  /** What the network thread needs to leave if no peer acknowledges. */
+  /** The time that the network thread needs to leave the view if no peer acknowledges. */
   readonly longestLeaveMs: number;
   readonly preflightAgeMs: () => number;
   readonly performLinkEffect: (effect: LinkEffect) => void;

@@ -228,7 +228,7 @@ export class NodeHost {
     this.#driver.input({ type: "shutdown" });
   }
 
-  /** Ends without a word to the peers. For a node that none of them has admitted. */
+  /** Ends without telling the peers. For a node that no peer has admitted. */
   abandon(end: NodeEnd): void {
     this.#end(end);
   }
@@ -367,7 +367,10 @@ export class NodeHost {
     this.#deps.network.post({ type: "leave" });
   }
 
-  /** Nothing may start on a registration that the next process would not know. An ending goes on in any case. */
+  /**
+   * Ends the node if a key on shared storage cannot be recorded: the next process would not know of it. A node that
+   * knows that it is fenced goes on stopping its services.
+   */
   #saveFencingMemory({ memory }: Extract<NodeEffect, { type: "save-fencing-memory" }>): void {
     const text = this.#deps.fencingMemory.save(memory);
     const isNeeded = memory.registrations.length > 0 && (memory.ending ?? memory.cutOff) === undefined;
@@ -413,7 +416,9 @@ export class NodeHost {
     return { type: "planned", id, plan: await this.#deps.planner.plan(cib, nowEpochSeconds) };
   }
 
-  /** The plugin host and the planner always resolve. A rejection is a bug: of the node, or of the calling observer. */
+  /**
+   * Passes the result to the node machine. A rejection is a bug: it disables `observer`, if given, or ends the node.
+   */
   #inputWhenDone(call: Promise<NodeInput>, observer?: string): void {
     call.then(
       (outcome) => this.#driver.input(outcome),
@@ -517,5 +522,8 @@ export class NodeHost {
   }
 }
 
-/** For a slow network thread. It disarms the watchdog when it has left, so an earlier exit would reset the machine. */
+/**
+ * Extra time for a slow network thread to leave the view. The thread disarms the watchdog only then, so an earlier exit
+ * would reset the machine.
+ */
 const LEAVE_MARGIN_MS = 5_000;

@@ -37,7 +37,7 @@ export function childEnvironment(): Readonly<Record<string, string>> {
   return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
 }
 
-/** Call first. */
+/** Makes the exit immediate, and reports an exception during the start. Call first. */
 export function guardStart(): void {
   // Whatever the reason for the exit, another thread may be inside a native library.
   process.on("exit", exitImmediately);
@@ -51,7 +51,10 @@ export interface PreparedProcess {
   onStarted(log: ProcessLog): void;
 }
 
-/** Call before the start, which already looks at the log files of running services. */
+/**
+ * Sets up the start and the tracking of processes and the file helper, and kills what an earlier process has left
+ * unfinished. Call before the node starts, because its start already looks at the log files of running services.
+ */
 export async function prepareProcess(stateDirectory: string): Promise<PreparedProcess> {
   useForklessSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
   const hasDelegation = await isDelegated();
@@ -89,7 +92,7 @@ export function exitForBug(log: ProcessLog, error: unknown): never {
   process.exit(EXIT.bug);
 }
 
-/** The immediate exit comes before Node.js would print the error. */
+/** Prints the error of a failed start. The immediate exit of `guardStart` comes before Node.js would print it. */
 function reportFailedStart(error: unknown): void {
   const cause = systemCode(error) === "" ? stackOf(error) : errorText(error);
   writeSync(process.stderr.fd, escapeControls(`systole: The node cannot start: ${cause}\n`));
@@ -101,7 +104,10 @@ function handleBugs(log: ProcessLog): void {
   process.on("unhandledRejection", (error) => exitForBug(log, error));
 }
 
-/** The spawner needs a native call to die with the node. */
+/**
+ * Lets the node start processes through its spawner, unless native calls are missing: the spawner needs one to die with
+ * the node.
+ */
 function allowSpawner(log: ProcessLog): void {
   if (nativeProblem() !== undefined) return;
   resourceStarts.useSpawner({

@@ -1,5 +1,6 @@
-// The fault boundary around code that only observes. An exception disables the observer and releases what it holds,
-// and a new instance starts later. See docs/internals/observers.md.
+// The fault boundary around observers: the parts of a node that only report, such as metrics and the event history. An
+// exception disables the observer and releases what it holds, and a new instance starts later. The node goes on. See
+// docs/internals/observers.md.
 
 import { backoff } from "../kernel/backoff.ts";
 import type { Timers } from "../kernel/driver.ts";
@@ -17,7 +18,7 @@ export const FIRST_RESTART_MS = 5_000;
 export const MAX_RESTART_MS = 60_000;
 /** The backoff starts over for an observer that has worked this long. */
 export const STABLE_MS = 600_000;
-/** In the status. The log has the whole error. */
+/** The length of an error in the status. The log has the whole error. */
 const MAX_ERROR_CHARACTERS = 300;
 
 /** What a node tells its observers. A method may be asynchronous. */
@@ -45,7 +46,7 @@ export interface ObserversDeps {
 
 /** The lifetime of one instance of an observer. Once it is closed, nothing runs through it. */
 export class ObserverScope {
-  /** A callback may be asynchronous. */
+  /** Timers that end with the scope. A callback may be asynchronous. */
   readonly timers: ObserversDeps["timers"];
   /** Disables the observer. */
   readonly fail: (error: unknown) => void;
@@ -96,7 +97,7 @@ export class ObserverScope {
     for (const listener of this.#listeners) this.run(() => tell(listener));
   }
 
-  /** A disabled observer does not respond. */
+  /** Serves a peer RPC method until the scope closes. A disabled observer does not respond. */
   serve<Method extends RpcMethod>(
     rpc: Pick<PeerRpc, "serve">,
     method: Method,
@@ -148,8 +149,8 @@ export class Attachment<Observer> implements Guarded<Observer> {
   }
 
   /**
-   * For a caller that waits. A SystoleError is an expected failure, and disables nothing.
-   * @throws SystoleError `observer-disabled`, also as soon as it is disabled meanwhile.
+   * Like `run`, for a caller that waits for the result. A SystoleError is an expected failure, and disables nothing.
+   * @throws SystoleError `observer-disabled`, also if the observer is disabled during the call.
    */
   async ask<Result>(use: (observer: Observer) => Promise<Result>): Promise<Result> {
     const running = this.#running;

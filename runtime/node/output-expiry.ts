@@ -7,7 +7,7 @@ import { primitiveIds } from "../model/cib/resources.ts";
 import { resourcesOf } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 
-/** Soon after the start, so that a node that restarts often gets there too. */
+/** The first run is soon after the start, so that it also happens on a node that restarts often. */
 const FIRST_MS = 60_000;
 const INTERVAL_MS = 60 * 60_000;
 

@@ -1,5 +1,6 @@
-// Tells the plugin host which plugins the configuration uses, and when a failover is likely: idle agents then start
-// before it is planned.
+// Tells the plugin host which plugins the configuration uses, and when a failover is likely, so that idle agents start
+// before it is planned. The signs of a failover are a change of the view, of quorum, or of a node's carrier attributes
+// (carriers.ts).
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
@@ -9,9 +10,10 @@ import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientPairs } from "../services/attributes/edits.ts";
 
-/** By the element of a node's transient attributes, which few changes replace. */
+/** Caches `signsOf` by the element of a node's transient attributes, which few changes replace. */
 const knownSigns = new WeakMap<Element, string>();
 
+/** A node's carrier attributes, as a text that can be compared. */
 function signsOf(cib: Element, state: Element): string {
   const attributes = childNamed(state, "transient_attributes");
   if (attributes === undefined) return "";

@@ -1,4 +1,5 @@
-// Keeps the log of a member's processes in the memory of its boot.
+// Records the starts and clean stops of a member's processes during one boot (services/run-log.ts). The log is in the
+// boot memory: a directory in a memory file system.
 
 import { uptime } from "node:os";
 import { Check } from "typebox/schema";
@@ -10,10 +11,13 @@ import { EXIT } from "../os/errors.ts";
 import type { BootMemory } from "../plugin-host/mod.ts";
 import { logAfterCleanStop, logAfterStart, type RunLog, restartReportOf, runLogSchema } from "../services/run-log.ts";
 
-/** Without ".json", which names the resources in the boot memory. */
+/** The file's name. It has no ".json", because such files in the boot memory belong to resources. */
 const FILE = "runs";
 
-/** Notes the start of an incarnation, and later its clean stop. Undefined if the log cannot be kept. */
+/**
+ * Notes the start of an incarnation, and later its clean stop. Returns the report of this restart; undefined if the log
+ * cannot be written.
+ */
 export function logRun(
   memory: BootMemory,
   incarnation: Incarnation,

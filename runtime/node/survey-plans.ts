@@ -1,4 +1,6 @@
-// What a node asks of the survey of a resource, when it repeats one early, and what it may publish of the result.
+// Prepares and filters surveys. A survey records where a resource's data lies on one node, and which files it has
+// there, so that the nodes can be compared. This file decides what a survey covers, when it is repeated early, and
+// which parts of its result may be published.
 
 import { hkdfSync } from "node:crypto";
 import { resolve } from "node:path";
@@ -49,7 +51,10 @@ export function planSurvey(definition: Definition, cib: Element): SurveyPlan | u
   };
 }
 
-/** One for each resource, because a remote node gets the keys of those that it may run. */
+/**
+ * The key for the digests of a resource's files. Each resource has its own, because a remote node gets the keys of the
+ * resources that it may run.
+ */
 export function digestKey(clusterKey: Uint8Array, resource: string): string {
   return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole-file-digests", KEY_BYTES)).toString("hex");
 }
@@ -60,7 +65,10 @@ function outline({ keyId, entries, identities = [] }: SurveyedFiles): string {
   return JSON.stringify([keyId, checked.map(({ path, state, summary }) => [path, state, summary?.present]), devices]);
 }
 
-/** Whether the survey has failed, or may be taken for a fault because another node lists other files. */
+/**
+ * Whether to repeat the survey early: it has failed, or another node lists other files, which may be reported as a
+ * problem.
+ */
 export function isInDoubt(survey: Survey | undefined, { resource }: Definition, cib: Element, moment: Moment): boolean {
   if (survey?.failure !== undefined) return true;
   if (survey?.files === undefined) return false;
@@ -72,7 +80,7 @@ export function isInDoubt(survey: Survey | undefined, { resource }: Definition, 
   });
 }
 
-/** The target of a link, or the message of a program, may contain any secret. */
+/** Removes the parts of a survey that contain a secret, as the target of a link or the message of a program may. */
 export function withoutSecrets({ files, ...rest }: Survey, redact: (text: string) => string): Survey {
   const isPublic = (text = "") => redactPasswordsInValue(redact(text)) === text;
   const hasPublicPath = ({ path, realPath }: { path: string; realPath?: string }) =>

@@ -20,7 +20,10 @@ export interface ReportedNode {
 export interface SystemdStatusOptions {
   readonly manager: ServiceManager;
   readonly host: ReportedNode;
-  /** Undefined while its observer is disabled. The rest must go on, or systemd would kill the node. */
+  /**
+   * The status line; undefined while its observer is disabled. The other notifications must go on, or systemd would
+   * kill the node.
+   */
   readonly statusText: () => string | undefined;
   /** Whether the network thread responds. */
   readonly isNetworkResponsive: () => Promise<boolean>;
@@ -41,7 +44,8 @@ export class SystemdStatus {
   constructor(options: SystemdStatusOptions) {
     this.#options = options;
     const { manager, host, givenUpMs } = options;
-    // A kill before the peers have replaced this node would only get its earlier incarnation fenced.
+    // Extend systemd's watchdog period if it is short. A kill before the peers have replaced this node would only get
+    // its earlier incarnation fenced.
     this.#watchdogMs = manager.watchdogMs && Math.max(manager.watchdogMs, 2 * givenUpMs);
     const tickMs = Math.min(RETRY_INTERVAL_MS, (this.#watchdogMs ?? Number.POSITIVE_INFINITY) / KEEPALIVES_PER_PERIOD);
     this.#timer = setInterval(() => void this.#tick(), tickMs);

@@ -5,7 +5,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { tryOrUndefined } from "./best-effort.ts";
 import { bootId, processFacts } from "./processes/proc.ts";
 
-/** A container can restart, even on another machine, while its machine keeps running. */
+/**
+ * Files that show that this is a container. A container can restart, even on another machine, while its machine keeps
+ * running.
+ */
 const CONTAINER_MARKERS = ["/.dockerenv", "/run/.containerenv", "/run/systemd/container"];
 
 /** MACHINE.BOOT; undefined where that is not reliable: in a container, and outside Linux. */
@@ -19,8 +22,8 @@ export function machineBootId(root = ""): string | undefined {
 }
 
 /**
- * Changes with each boot, and with each restart of the container, which the first process tells. Empty where it is not
- * known.
+ * An id that changes with each boot, and with each restart of the container: it includes the start time of pid 1. Empty
+ * where it is not known.
  */
 export function containerBootId(): string {
   const boot = bootId();

@@ -18,8 +18,8 @@ export function epochMs(): number {
 }
 
 /**
- * Excludes stalls of a node's main thread, which ticks it (main-thread-keepalive.ts). In other processes it never
- * pauses.
+ * A clock that pauses while a node's main thread stalls. That thread ticks it (main-thread-keepalive.ts). In other
+ * processes it never pauses.
  */
 export const runClock = new RunClock(nowMs);
 
@@ -48,8 +48,8 @@ class Stopwatch {
 }
 
 /**
- * Runs while an agent on a remote node waits for a broken link (runtime/remote/owner.ts), and postpones the deadlines
- * of calls. In other processes it never runs.
+ * A stopwatch that runs while an agent on a remote node waits for a broken link (runtime/remote/owner.ts), and
+ * postpones the deadlines of calls. In other processes it never runs.
  */
 export const linkWait = new Stopwatch();
 
@@ -77,7 +77,7 @@ export class SuspendDetector {
   }
 }
 
-/** Includes time suspended. Falls back to the monotonic clock without /proc. */
+/** The time since the boot, including time suspended. Falls back to the monotonic clock without /proc. */
 function bootMs(): number {
   const seconds = tryOrUndefined(() => readFileSync("/proc/uptime", "utf8"))?.split(" ")[0];
   return seconds === undefined ? nowMs() : Number(seconds) * 1000;

@@ -77,8 +77,9 @@ export function withResolvers<Value = void>(): { readonly promise: Promise<Value
 }
 
 /**
- * For long asynchronous loops that may never yield because their promises are already settled: await the result in each
- * round. It rejects with SystoleError `request-too-large` once the work has taken `limitMs`.
+ * Returns a function to await in each round of a long asynchronous loop. It yields to the event loop after each time
+ * slice, which a loop over settled promises would never do. It rejects with SystoleError `request-too-large` once the
+ * work has taken `limitMs`.
  */
 export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => Promise<void> {
   const beganMs = nowMs();

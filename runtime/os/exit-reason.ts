@@ -9,7 +9,7 @@ function fileBeside(socket: string): string {
   return `${socket}.last-words`;
 }
 
-/** An empty file. */
+/** The path of an empty file whose existence says that the node was removed from its cluster. */
 function removalMark(socket: string): string {
   return `${socket}.removed`;
 }
@@ -30,7 +30,7 @@ export function clearExitReason(socket: string): void {
 
 /** Whether the last node has exited because it was removed from its cluster, or replaced. */
 export function wasRemoved(socket: string): boolean {
-  // An earlier release clears only the reason.
+  // Both files must exist: an earlier release deletes only the reason when it starts, and leaves the mark.
   return existsSync(removalMark(socket)) && existsSync(fileBeside(socket));
 }
 

@@ -53,10 +53,10 @@ const SO_PEERCRED = 17;
 const SO_PEERGROUPS = 59;
 /** Linux: NGROUPS_MAX. */
 const MAX_GROUPS = 65_536;
-/** Only a network service that maps users has more. */
+/** The size of the first query for a peer's groups. Only a network service that maps users has more. */
 const USUAL_GROUPS = 64;
 
-/** Soft and hard. */
+/** A soft and a hard limit. */
 type Limits = [bigint | number, bigint | number];
 
 interface CLibrary {
@@ -107,7 +107,10 @@ function library(): CLibrary | undefined {
   return "problem" in loaded ? undefined : loaded;
 }
 
-/** Corosync's libraries put buffers of 1 MiB on the stack. The size cannot change after the first native call. */
+/**
+ * The stack of native calls. Corosync's libraries put buffers of 1 MiB on the stack. The size cannot change after the
+ * first native call.
+ */
 const STACK_BYTES = 4 * 1024 * 1024;
 
 /** The package, or a clause that says why it is unavailable. */
@@ -169,8 +172,8 @@ export function nativeProblem(): string | undefined {
 }
 
 /**
- * Id 0 is the calling thread; a pid is that process's main thread.
- * Returns 0 or an errno (`os.constants.errno`): EPERM if not permitted, ESRCH if the thread is gone.
+ * Sets a thread's scheduling policy. Id 0 is the calling thread; a pid is that process's main thread. Returns 0 or an
+ * errno (`os.constants.errno`): EPERM if not permitted, ESRCH if the thread is gone.
  */
 export function setScheduling(threadId: number, scheduling: Scheduling): number {
   const c = library();

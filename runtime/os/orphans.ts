@@ -26,7 +26,8 @@ function zombiesHere(): number[] {
 }
 
 /**
- * Does nothing where the orphans could not be reaped: without native calls, or if the kernel does not list children.
+ * Makes this process the parent of its orphaned descendants, and reaps them. Does nothing where they could not be
+ * reaped: without native calls, or if the kernel does not list children.
  */
 export function adoptOrphans(): void {
   if (childrenOf(process.pid) === undefined || !becomeSubreaper()) return;
@@ -36,6 +37,7 @@ export function adoptOrphans(): void {
   const poll = (): void => {
     isPollDue = false;
     zombies = reapOrphans(zombies, zombiesHere(), reapChild);
+    // Signal again, so that Node.js reaps its own children among them before the next poll.
     if (zombies.size > 0) process.kill(process.pid, "SIGCHLD");
   };
 

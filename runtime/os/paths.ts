@@ -10,10 +10,10 @@ export const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
 /** The configuration of a remote node's daemon. */
 export const DEFAULT_REMOTE_CONFIG = `${DEFAULT_DIRECTORY}/remote.json`;
 
-/** Each has one subdirectory of OCF agents for each provider. */
+/** The directories of OCF agents. Each has one subdirectory for each provider. */
 export const AGENT_DIRECTORIES: readonly string[] = ["/usr/lib/ocf/resource.d"];
 
 export const FENCE_DIRECTORIES: readonly string[] = ["/usr/sbin"];
 
-/** Of the web console. */
+/** The directory of the web console's tokens. */
 export const DEFAULT_TOKEN_DIRECTORY = "/var/lib/systole-web";

@@ -1,8 +1,8 @@
 // Protects a node from a shortage of CPU time and memory, and keeps that protection from the processes that it starts.
 //
-// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority.
-// No child may inherit the priority even for a moment: with real-time group scheduling, it could not enter a new
-// control group, so `podman run` would fail. Nor does it need to: a late node gets fenced, but a late plugin only takes
+// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority. No child
+// may inherit the priority even for a moment: with real-time group scheduling, it could not enter a new control group,
+// so `podman run` would fail. Nor does a child need the priority: a late node gets fenced, but a late plugin only takes
 // longer.
 
 import { writeFileSync } from "node:fs";
@@ -33,11 +33,13 @@ const REAL_TIME: Scheduling = { policy: "real-time", priority: 10, inherited: fa
 const ORDINARY: Scheduling = { policy: "ordinary" };
 
 /**
- * Each time the network thread wakes, it waits for one slice of every busy thread on its core. With the kernel's 100 ms,
- * that gets a node evicted: see docs/internals/time-slices.md.
+ * The time slice of the node's threads. Each time the network thread wakes, it waits for one slice of every busy thread
+ * on its core. With the kernel's 100 ms, that gets a node evicted: see docs/internals/time-slices.md.
  */
 const SLICE_MS = 16;
-/** For V8's helpers, which exist from the start. The four together weigh as much as the main thread. */
+/**
+ * The time slice of V8's helper threads, which exist from the start. The four together get as much as the main thread.
+ */
 const HELPER_SLICE_MS = 4;
 
 /** Tried in order where real-time scheduling is not permitted. */
@@ -195,8 +197,9 @@ const YIELD_INTERVAL_MS = 2_000;
 let lastYield = { atMs: 0, idleMs: 0 };
 
 /**
- * Resets the kernel's runaway limit for a thread whose event loop never sleeps. Call on every tick. It blocks only then,
- * because a real-time thread that blocks waits for a time slice of each other one on its core.
+ * Blocks for an instant if this thread's event loop has not slept lately, which resets the kernel's runaway limit. Call
+ * on every tick. It blocks no more often than that, because a real-time thread that blocks then waits for a time slice
+ * of every other such thread on its core.
  */
 export function yieldCpu(): void {
   const now = { atMs: performance.now(), idleMs: performance.nodeTiming.idleTime };

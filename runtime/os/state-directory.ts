@@ -9,7 +9,7 @@ import { writeFileAtomic } from "./atomic-file.ts";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "./errors.ts";
 import { bootId, lives, processFacts } from "./processes/find.ts";
 
-/** Two processes that start at once may each find the lock of a dead third. */
+/** Taking the lock may need several tries: two processes that start at once may each find the lock of a dead third. */
 const LOCK_TRIES = 3;
 
 const LOCK_FILE = "lock";
@@ -58,7 +58,8 @@ export function lockStateDirectory(path: string, nowEpochMs: number, owner: Owne
 }
 
 /**
- * The `recursive` option of Node.js loops forever on a file system that answers ENOENT for a new name, such as /proc.
+ * Like `mkdir -p`. The `recursive` option of Node.js would loop forever on a file system that answers ENOENT for a new
+ * name, such as /proc.
  */
 function makeDirectories(path: string): void {
   if (existsSync(path)) return;

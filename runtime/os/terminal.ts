@@ -1,7 +1,8 @@
-// The edge at which programs write to stdout and stderr, and the size of a terminal.
+// The one place where Systole's programs write to stdout and stderr. It also tells the size of a terminal.
 //
 // All text is escaped here, so no command needs to know which values come from users or agents. The only control
-// sequences that pass are those from `control`. Until here, each is a random mark that never leaves the process.
+// sequences that pass are those from `control`. Until the text is written, a random mark stands for each such sequence,
+// so no input can imitate it.
 
 import { isatty } from "node:tty";
 import { escapeControls } from "../model/one-line.ts";
@@ -43,7 +44,10 @@ const MARK_CHARACTERS = 16;
 /** The mark of each sequence. */
 const marks = new Map<string, string>();
 
-/** Returns a mark, which the edge replaces with the sequence: a constant of the program, such as a colour. */
+/**
+ * Returns a mark that `escaped` replaces with the sequence. The sequence must be a constant of the program, such as a
+ * colour.
+ */
 export function control(sequence: string): string {
   const mark = marks.get(sequence) ?? randomMark();
   marks.set(sequence, mark);

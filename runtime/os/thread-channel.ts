@@ -6,7 +6,10 @@ import { errorText } from "./errors.ts";
 
 type Outcome<Reply> = { readonly reply: Reply } | { readonly error: Error };
 
-/** A computation can be ended only with its thread, so one late reply fails all requests. */
+/**
+ * The deadline of a reply. A late reply fails all requests with `error`, because a computation can be ended only with
+ * its thread.
+ */
 interface ReplyTimeout {
   readonly afterMs: number;
   readonly error: Error;

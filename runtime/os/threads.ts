@@ -12,7 +12,10 @@ const SOURCES = {
   "demo-relay": "../cli/demo/relay-worker.ts",
 } as const;
 
-/** At normal priority. Node 20 cannot start a worker from TypeScript source, so tsx is registered in it first. */
+/**
+ * Starts a worker at normal priority. Node 20 cannot start a worker from TypeScript source, so tsx is registered in it
+ * first.
+ */
 export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
   const options = { ...wanted, execArgv: [], name };
   if (!import.meta.url.endsWith(".ts")) return new Worker(new URL(`./${name}.mjs`, import.meta.url), options);
@@ -23,8 +26,8 @@ export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOp
 }
 
 /**
- * At the node's priority without waiting for its next tick: at normal priority, loading the modules takes seconds on a
- * busy machine.
+ * Starts a worker, and gives it the node's priority at once instead of at the next tick. At normal priority, loading
+ * its modules takes seconds on a busy machine.
  */
 export function startWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
   const worker = startOrdinaryWorker(name, wanted);

@@ -12,7 +12,7 @@ import { listOf, withNodesAndMetrics } from "./node-file.ts";
 
 export interface AddressRequest {
   readonly name: string;
-  /** A link without a port keeps its present one. */
+  /** The new address of each link. A link without a port keeps its present port. */
   readonly links: readonly { readonly address: string; readonly port?: number }[];
 }
 
@@ -26,7 +26,10 @@ export function refuseOtherBackend({ transport: { name } }: NodeConfig): void {
   throw refused(`The cluster uses the transport ${name}, which has its own list of addresses. ${how}.`);
 }
 
-/** The addresses are spelled as the system reports a datagram's source, because that is how a sender is recognised. */
+/**
+ * Validates the requested links, and fills in their ports. An IPv6 address is rewritten to the form in which the system
+ * reports a datagram's source, because a sender is recognised by that text.
+ */
 export function completeLinks({ name, links }: AddressRequest, present: Readonly<Links>): Links {
   if (links.length !== present.length) {
     const advice = present.length === 1 ? "Give one address" : "Give one address for each, also for those that stay";
@@ -60,7 +63,9 @@ export function writeAddresses(file: string, requests: readonly AddressRequest[]
   writeFileAtomic(file, written, { preserve: true, durable: true });
 }
 
-/** Takes the addresses that the file has now, in place. Other edits wait for the next start. */
+/**
+ * Rereads the file, and updates the addresses in `config` in place. Other edits of the file wait for the next start.
+ */
 export function reloadAddresses(config: NodeConfig): void {
   const { nodes, metrics } = loadConfig(config.file);
   const list = listOf(nodes);

@@ -1,5 +1,5 @@
-// Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no
-// channel to it.
+// An announcement tells a peer outside the sender's view the current node list. Such a peer has no reliable channel to
+// the sender, so the list is split into datagrams of one node each, and reassembled on arrival.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
@@ -8,8 +8,8 @@ import type { Configured } from "../../protocol/peer/roster-announcement.ts";
 import type { Announcement } from "../../services/roster/announced.ts";
 
 /**
- * What a silent peer needs in order to answer. It is probably off, and datagrams for such an address fill the socket's
- * buffer.
+ * The announcement for a silent peer: only the sender's and the receiver's entries, which are enough for an answer. The
+ * peer is probably off, and datagrams for such an address fill the socket's buffer.
  */
 export function introduction(announcement: Announcement, sender: NodeId, receiver: NodeId): Announcement {
   return { ...announcement, nodes: announcement.nodes.filter(({ id }) => id === sender || id === receiver) };
@@ -29,7 +29,7 @@ export class AnnouncementAssembler {
   #pieces: (Configured | undefined)[] = [];
   #source = "";
 
-  /** The announcement, when it is complete. */
+  /** Adds a piece. Returns the announcement once all its pieces have arrived. */
   add(piece: Configured): Announcement | undefined {
     const { incarnation, era = 0, version, index, of } = piece;
     const source = `${incarnation} ${era} ${version} ${of}`;

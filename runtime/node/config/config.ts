@@ -41,7 +41,7 @@ const DEFAULT_WATCHDOG = "/dev/watchdog";
 
 export const DEFAULT_DETECTION_MS = 1_000;
 
-/** All but one of these heartbeats may be lost. */
+/** The default number of heartbeats in one detection timeout. All but one may be lost. */
 const HEARTBEATS_IN_DETECTION = 5;
 
 export interface ConfiguredNode extends QuorumNode {
@@ -51,7 +51,7 @@ export interface ConfiguredNode extends QuorumNode {
 /** Validated, with defaults filled in and absolute paths. */
 export interface NodeConfig {
   readonly cluster: string;
-  /** Replaced when the node's address changes, as is `metrics`. */
+  /** This node's entry in `nodes`. It is replaced when the node's address changes, as is `metrics`. */
   self: ConfiguredNode;
   /** Sorted by id. Every part of the node reads this one list, which node-settings.ts changes in place. */
   readonly nodes: ConfiguredNode[];
@@ -63,9 +63,12 @@ export interface NodeConfig {
   readonly detectionTimeoutMs: number;
   readonly mainSilenceMs: number;
   readonly persistTimeoutMs: number;
-  /** Only a request: the rules in effect come from `quorumUnder`. node-settings.ts changes it in place. */
+  /**
+   * The quorum rules that the file asks for. Those in effect come from `quorumUnder`. node-settings.ts changes this
+   * object in place.
+   */
   readonly quorum: VoteSettings;
-  /** How this node reaches the arbiter. Whether that has a vote is committed in the CIB. */
+  /** How this node reaches the arbiter. The CIB says whether the arbiter has a vote. */
   arbiter?: ArbiterSetting | undefined;
   /** Batches recurring monitors that are due at nearly the same time. Default: true. */
   readonly gatherMonitors: boolean;
@@ -77,7 +80,7 @@ export interface NodeConfig {
   /** Directories whose programs an alert may name. Default: Pacemaker's. */
   readonly alertFolders: readonly string[];
   readonly fenceFolders: readonly string[];
-  /** Each has one subdirectory of OCF agents for each provider. */
+  /** The directories of OCF agents. Each has one subdirectory for each provider. */
   readonly agentFolders: readonly string[];
   /** Variables for installed agents. Their values may be secret. */
   readonly agentEnvironment: Readonly<Record<string, string>>;
@@ -204,7 +207,10 @@ const LOSSY_OPTIONS: Readonly<Record<string, string>> = {
     'a quorum device is called an arbiter here, and works differently (a register that the nodes read and write). Name one as "quorum.arbiter", with "plugin" and "parameters"',
 };
 
-/** These get their own message, because whoever writes them relies on what they do elsewhere. */
+/**
+ * Refuses `LOSSY_OPTIONS` with their own message instead of "unknown key": whoever writes such an option relies on what
+ * it does in another cluster manager.
+ */
 function refuseLossyOptions(value: unknown, file: string): void {
   if (typeof value !== "object" || value === null || !("quorum" in value)) return;
   const { quorum: section } = value;
@@ -217,7 +223,10 @@ function refuseLossyOptions(value: unknown, file: string): void {
   }
 }
 
-/** Runs before validation, which would report a misspelled key as a missing one. */
+/**
+ * Refuses a key that the schema lacks. This runs before validation, which would report a misspelled key as a missing
+ * key.
+ */
 function refuseUnknownKeys(schema: TSchema, value: unknown, where: string, file: string): void {
   if (Array.isArray(value) && Type.IsArray(schema)) {
     for (const [index, item] of value.entries()) refuseUnknownKeys(schema.items, item, `${where}[${index}]`, file);
@@ -258,14 +267,14 @@ export function validateConfig<Schema extends TSchema>(schema: Schema, value: un
   );
 }
 
-/** The validator's own message would quote a pattern. */
+/** The reason for a validation error. A failed pattern is described in words, where the validator would quote it. */
 function reasonOf({ params, message }: { readonly params: object; readonly message: string }): string {
   return ("pattern" in params && PATTERN_RULES.get(String(params.pattern))) || message;
 }
 
 function refuseContradictions(config: ConfigFile, file: string): void {
   const duplicate = (values: readonly string[]): string | undefined =>
-    values.find((one, at) => values.indexOf(one) !== at);
+    values.find((value, at) => values.indexOf(value) !== at);
   const { nodes, metrics } = config;
 
   if (metrics !== undefined && isIP(metrics.address) === 0)
@@ -301,7 +310,10 @@ function refuseContradictions(config: ConfigFile, file: string): void {
   }
 }
 
-/** Not part of parsing: earlier releases accepted such names, and a node that has run must still start. */
+/**
+ * The error for node names that differ only in case, if there are any. It is not raised by parsing: earlier releases
+ * accepted such names, and a node that has run must still start.
+ */
 export function caseTwinError({ nodes, file }: NodeConfig): SystoleError | undefined {
   const names = nodes.filter((node) => caseTwinOf(nodes, node)).map(({ name }) => name);
   if (names.length === 0) return undefined;
@@ -409,7 +421,7 @@ function timing(config: ConfigFile, file: string) {
   };
 }
 
-/** An arbiter combined with another tie breaker could cause a split brain. */
+/** Reads the arbiter's setting. Refuses it beside another tie breaker, because that could cause a split brain. */
 function arbiter(config: ConfigFile, file: string): { readonly arbiter?: ArbiterSetting } {
   const { arbiter: named, twoNode, autoTieBreaker } = config.quorum ?? {};
   if (named === undefined) return {};
@@ -421,7 +433,10 @@ function arbiter(config: ConfigFile, file: string): { readonly arbiter?: Arbiter
   return { arbiter: { plugin: named.plugin, parameters: named.parameters ?? {} } };
 }
 
-/** With both keys, `twoNode` serves a pair that may have grown by one, and `autoTieBreaker` a larger cluster. */
+/**
+ * The quorum mode that a `quorum` section means. If it has both `twoNode` and `autoTieBreaker`, the first applies up to
+ * three votes (a pair that may have grown by a node), and the second above that.
+ */
 export function modeIn(section: NonNullable<ConfigFile["quorum"]>, nodes: readonly QuorumNode[]): VoteSettings["mode"] {
   if (section.arbiter !== undefined) return "arbiter";
   if (section.autoTieBreaker && !(section.twoNode && configuredVotes({ nodes }) <= 3)) return "lowest-id";

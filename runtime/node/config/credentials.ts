@@ -1,4 +1,5 @@
-// The values in a node's configuration file that may be credentials. Their names are free, so none is taken as harmless.
+// Finds the values in a node's configuration file that may be credentials: the parameters of the arbiter and the
+// transport, and the environment of agents. Their names are arbitrary, so no name is taken as harmless.
 
 import { isSecretReference } from "../../model/secrets.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
@@ -20,7 +21,10 @@ export function passedValues(file: ConfigFile): ReadonlyMap<string, unknown> {
   );
 }
 
-/** `withheld` has the full keys of what was removed. Numbers, flags and references to secrets stay. */
+/**
+ * A copy of the file without the possible credentials, and the full keys of what was removed (`withheld`). Numbers,
+ * flags and references to secrets stay.
+ */
 export function withoutCredentials(original: ConfigFile): { file: ConfigFile; withheld: string[] } {
   const file = structuredClone(original);
   const withheld: string[] = [];

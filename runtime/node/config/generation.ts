@@ -1,5 +1,8 @@
-// The generation of a machine that has replaced a node's earlier one. It lies beside the configuration file, because
-// that is copied between nodes, and not in the state directory, which a node may lose.
+// Reads the generation of this machine: a number that rises each time the machine of a node is replaced, so that peers
+// can refuse the old machine (docs/internals/roster.md).
+//
+// The number has a file of its own, beside the configuration file. It cannot be in the configuration, which is copied
+// between nodes, nor in the state directory, which a node may lose.
 
 import { MAX_GENERATION } from "../../model/records/roster.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";

@@ -20,6 +20,7 @@ export class KeyFiles {
     return `${this.#file}.next`;
   }
 
+  /** Path of the previous key, which still decrypts until the rotation ends. */
   get #last(): string {
     return `${this.#file}.last`;
   }
@@ -35,7 +36,8 @@ export class KeyFiles {
   learn(fingerprint: string, key: Uint8Array | undefined): string | undefined {
     const present = keyFingerprint(readKeyFile(this.#file));
     if (present === fingerprint) return undefined;
-    // A third key would replace one that a peer may still use, and the two would lose contact.
+    // Refuse while an earlier rotation is unfinished. A third key would replace a key that a peer may still use, and
+    // the two nodes would lose contact.
     if (existsSync(this.#last) && keyFingerprint(readKeyFile(this.#last)) !== present) return unfinished(present);
     if (key !== undefined) {
       const other = existsSync(this.next) ? keyFingerprint(readKeyFile(this.next)) : fingerprint;
@@ -45,6 +47,7 @@ export class KeyFiles {
       writeKeyFile(written, key);
       renameSync(written, this.next);
     }
+
     if (!existsSync(this.next)) return `it has no file ${this.next}. Copy it there, readable by its owner only`;
     const found = keyFingerprint(readKeyFile(this.next));
     if (found !== fingerprint) return `its file ${this.next} has another key (fingerprint ${found})`;

@@ -59,7 +59,7 @@ export function withQuorum(text: string, rules: QuorumRules, arbiter: ArbiterSet
   return replaced(text, "quorum", () => inlineJson(section));
 }
 
-/** Deletes expected votes of which these nodes could never be a majority. */
+/** Deletes `quorum.expectedVotes` if it is so high that these nodes could never have quorum. */
 export function withReachableVotes(text: string, file: string, nodes: NodeList): string {
   const { expectedVotes = 0, ...section } = parseConfigFile(text, file).quorum ?? {};
   const votes = nodes.reduce((sum, node) => sum + votesOf(node), 0);
@@ -72,7 +72,7 @@ export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
 }
 
-/** A key that the file lacks is added at its end. */
+/** Replaces the value of a top-level key. A key that the file lacks is added at its end. */
 function replaced(text: string, key: keyof ConfigFile, valueText: (indent: string) => string): string {
   const { body } = parse(text, { ranges: true });
   const members = body.type === "Object" ? body.members : [];

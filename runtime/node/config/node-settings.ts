@@ -37,7 +37,7 @@ export class NodeSettings {
   #report: (input: RosterHostInput) => void = () => undefined;
   /** The network thread accepts one change at a time. */
   #queue: Promise<unknown> = Promise.resolve();
-  /** The file as this node last read or wrote it. A manual edit takes effect at the next start. */
+  /** The nodes in the file as this node last read or wrote it. A manual edit takes effect at the next start. */
   #file: NodeConfig["nodes"];
   #removed: NodeList = [];
   #contacts: readonly Contact[] = [];
@@ -60,7 +60,7 @@ export class NodeSettings {
     switch (order.order) {
       case "use-nodes":
         this.#removed = order.removed;
-        // Only udp can be opened once for each address.
+        // Drop the nodes' further addresses unless the transport is udp: no other can be opened once for each address.
         this.#contacts =
           this.#deps.config.transport.name === "udp"
             ? order.contacts
@@ -89,7 +89,7 @@ export class NodeSettings {
     }
   }
 
-  /** Never rejects. */
+  /** Runs a step that a node has requested for a change of the key, quorum rules, addresses or nodes. Never rejects. */
   async runStep(step: SettingsStep): Promise<FailureReason> {
     if (step.what === "key") return this.#learnKey(step);
     if (step.what === "quorum") return this.#runQuorumStep(step);
@@ -168,7 +168,7 @@ export class NodeSettings {
     this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ order, problem }) });
   }
 
-  /** In place: every part of the node reads this one list. */
+  /** Replaces the content of `config.nodes` in place, because every part of the node reads that one array. */
   #useNodes(list: NodeList): void {
     const { config } = this.#deps;
     const used = list.map((node) => {
@@ -179,7 +179,10 @@ export class NodeSettings {
     config.self = { ...config.self, links: entryOf(list, config.self.id)?.links ?? config.self.links };
   }
 
-  /** Preserves the other entries on disk, which may have been edited since the start. */
+  /**
+   * Writes the nodes with the ids `entries` to the file. Its other entries stay: they may have been edited since the
+   * start.
+   */
   #writeEntries(entries: readonly NodeId[], nodes: NodeList): FailureReason {
     const changed = nodes.filter(({ id }) => entries.includes(id));
     const rewrite = (list: NodeConfig["nodes"]) =>
@@ -193,6 +196,7 @@ export class NodeSettings {
     const list = rewrite(parseConfig(present, file).nodes);
     const text = withReachableVotes(present, file, list);
     const written = withNodesAndMetrics(text, file, list);
+
     const { metrics } = parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
     writeFileAtomic(file, written, { preserve: true, durable: true });

@@ -1,4 +1,5 @@
-// Exchanges roster announcements and removal notices with peers outside the view. Runs in the network thread.
+// Exchanges datagrams with peers outside the view: announcements of the current node list (the roster), and notices
+// that tell a node that it was removed. Runs in the network thread.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
@@ -7,16 +8,16 @@ import type { Decrypted } from "../network/encryption.ts";
 import type { AnnounceOrder, FromNetwork, RemovalOrder } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, introduction, splitAnnouncement } from "./announcements.ts";
 
-/** A removed node sends on every link with each heartbeat. */
+/** The least time between two reports of a removed node. It sends on every link with each heartbeat. */
 const REPORT_INTERVAL_MS = 250;
 
 export interface OutsidersDeps {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
-  /** Whether the transport can use addresses that it learns. */
+  /** Whether the transport can use addresses that it learns. Only then are silent peers sent announcements. */
   readonly introduces: boolean;
   readonly isReachable: (node: NodeId) => boolean;
-  /** On all links. */
+  /** Sends on all links. */
   readonly send: (to: NodeId, datagram: RosterDatagram) => void;
   readonly report: (report: Extract<FromNetwork, { type: "roster" }>) => void;
 }

@@ -17,7 +17,10 @@ import { transportLoader } from "../../plugin-host/transports.ts";
 import { caseTwinError, type NodeConfig } from "./config.ts";
 import { keyFingerprint, readKeyFile } from "./key.ts";
 
-/** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
+/**
+ * Validates the parameters of the transport or the arbiter. They are in the node's file, so the error replaces the
+ * usual advice to correct the CIB.
+ */
 async function checkParameters(
   schema: Manifest["parameters"],
   given: Readonly<Record<string, unknown>>,
@@ -49,7 +52,7 @@ export async function checkNodeConfig(config: NodeConfig, locked: readonly Locke
 }
 
 /**
- * Returns the plugins that have full trust.
+ * Loads the plugins, and returns those that have full trust.
  * @throws SystoleError `plugin-invalid`
  */
 export async function checkConfiguredPlugins(

@@ -19,7 +19,7 @@ const MAX_UNITS = 512;
 interface ServiceUnit {
   readonly resource: string;
   readonly name: string;
-  /** The agent starts the service itself, without this unit. */
+  /** The unit comes with the service's package, and the agent starts the service without it. */
   readonly isPackaged: boolean;
 }
 

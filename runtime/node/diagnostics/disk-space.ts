@@ -9,7 +9,10 @@ import { transientAttribute } from "../../services/attributes/edits.ts";
 
 /** Several times the store of a large cluster. */
 export const LOW_SPACE_MIB = 200;
-/** Only these are published: every change of an attribute makes the coordinator plan again. */
+/**
+ * The attribute names the lowest of these thresholds that the free space is below. The exact figure is not published,
+ * because every change of an attribute makes the coordinator plan again.
+ */
 const THRESHOLDS_MIB = [1, 10, 50, LOW_SPACE_MIB];
 /** A shortage ends only this far above its threshold, so that it does not flap. */
 const HYSTERESIS = 1.1;

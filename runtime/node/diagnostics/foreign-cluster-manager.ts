@@ -30,7 +30,7 @@ export interface MachineProbe {
 export interface ForeignManager {
   /** Such as "Pacemaker (process 12)". */
   readonly who: string;
-  /** Resources of this cluster that the other one manages too. */
+  /** The resources of this cluster that the other cluster manager manages too. */
   readonly shared: readonly string[];
 }
 
@@ -56,8 +56,8 @@ const thisMachine: MachineProbe = {
 };
 
 /**
- * Judged by /proc/PID/status, which every user may read: a process in a container has several pids, and a terminated
- * one is a zombie.
+ * Whether a process is alive and outside any container, judged by its /proc/PID/status, which every user may read. A
+ * process in a container has several pids, and a terminated process is a zombie.
  */
 export function runsHere(status: string): boolean {
   return status !== "" && !/^(NSpid:\s+\d+\s+\d|State:\s+[ZX])/m.test(status);
@@ -75,7 +75,9 @@ function readOrEmpty(path: string): string {
 /** The resources of this cluster that manage any of these objects. */
 function sharedWith(cib: Element, objects: readonly string[], { resolve }: MachineProbe): readonly string[] {
   const theirs = new Set(objects);
-  return [...managedObjects(cib, resolve)].filter(([, own]) => own.some((one) => theirs.has(one))).map(([id]) => id);
+  return [...managedObjects(cib, resolve)]
+    .filter(([, own]) => own.some((object) => theirs.has(object)))
+    .map(([id]) => id);
 }
 
 function objectsOfPacemaker(text: string, localCib: Element, { resolve }: MachineProbe): readonly string[] {
@@ -95,7 +97,7 @@ function* searchForeignManager(cib: Element, probe: MachineProbe = thisMachine):
       who: `Pacemaker (process ${pacemaker})`,
       shared: sharedWith(cib, objectsOfPacemaker(probe.read(PACEMAKER_CIB), cib, probe), probe),
     };
-  // With Pacemaker above it, or none, Heartbeat runs no services itself.
+  // Heartbeat runs services itself only if `haresources` lists some.
   const haresources = probe.read(HARESOURCES);
   if (!/^\s*[^#\s]/m.test(haresources)) return undefined;
   const heartbeat = yield* probe.processOf("heartbeat");

@@ -1,4 +1,5 @@
-// Finds the entries of fstab that mount the file system of a resource, although the cluster decides where it is mounted.
+// Finds the entries of fstab that mount the file system of a resource, although the cluster decides where it is
+// mounted.
 //
 // Source: fstab(5), systemd.mount(5).
 
@@ -21,7 +22,7 @@ export const FSTAB = "/etc/fstab";
 /** A quarter of the findings that a health check may have. */
 const MAX_FINDINGS = 256;
 const TAG = /^(PART)?(UUID|LABEL)=/;
-/** With these, systemd mounts an entry in spite of `noauto`. */
+/** The options with which systemd mounts an entry in spite of `noauto`. */
 const TRIGGER = /^(x-systemd\.automount$|comment=systemd\.automount$|x-systemd\.(wanted|required)-by=)/;
 
 interface Volume {
@@ -99,11 +100,12 @@ export async function fstabFindings(
   const systemDisks = entries.filter(({ directory }) => directory === "/").map(diskOf);
   const isSame = (entry: Entry, volume: Volume): boolean => {
     const isSamePlace = entry.directory === volume.directory;
-    // A share or a directory may also be mounted elsewhere, and the system's disk may have other subvolumes.
+    // A share or a directory may also be mounted elsewhere, and the system's disk may have other subvolumes. For these,
+    // the mount point must match too.
     if (!namesDisk(volume) || systemDisks.includes(diskOf(volume)))
       return isSamePlace && diskOf(entry) === diskOf(volume);
 
-    // A replicated disk or a volume can be identified only on the active node.
+    // A replicated disk or a volume has its device only on the active node. Elsewhere, an equal mount point decides.
     const isAbsent = (one: Volume) => numbers.get(one.source) === undefined;
     return (
       diskOf(entry) === diskOf(volume) || (isSamePlace && namesDisk(entry) && (isAbsent(entry) || isAbsent(volume)))

@@ -45,12 +45,16 @@ export class KnownSecrets {
   #forgetAbove = MAX_NEW_SECRETS;
   #forgetNamesAbove = MAX_NEW_NAMES;
   #scanned = new WeakSet<Element | PastChange>();
+  /** The names of the parameters that agents have declared secret. */
   readonly #declared = new Set<string>();
   /** The values of the cluster's secrets that this process has held. */
   readonly #stored = new Set<string>();
-  /** Parameter names by nvpair id: a change of the value does not repeat the name. */
+  /**
+   * The names that each nvpair has had, by its id. A change in the history that sets only the value does not repeat the
+   * name.
+   */
   readonly #names = new Map<string, Set<string>>();
-  /** Each agent, without its parameters. */
+  /** Each agent in use, as an element without parameters. `isPast`: only the history names it. */
   readonly #agents = new Map<string, { readonly agent: Element; readonly isPast: boolean }>();
 
   /** Starts tracking the secrets of this store. */
@@ -58,7 +62,10 @@ export class KnownSecrets {
     this.#store = store;
   }
 
-  /** Starts querying the agents for their secret parameters. Until they respond, parameter names decide. */
+  /**
+   * Starts querying the agents for their secret parameters. Until they respond, secrets are recognised by the
+   * parameter's name.
+   */
   useSecretNames(secretNames: SecretNames): void {
     this.#secretNames = secretNames;
     this.#configuration = undefined;
@@ -146,7 +153,8 @@ export class KnownSecrets {
 
   #scanElement(each: Element, above: Position): void {
     if (this.#scanned.has(each)) return;
-    // An undo can restore an element of the history, and its agent is then a current one.
+    // Elements of the history are not marked as scanned: an undo can restore such an element, and its agent is then in
+    // use again.
     if (!above.isPast && each.children.length > 0) this.#scanned.add(each);
     const position = {
       inAlerts: above.inAlerts || each.name === "alerts",
@@ -166,7 +174,7 @@ export class KnownSecrets {
     const names = this.#names.get(id) ?? new Set();
     if (name !== undefined) this.#names.set(id, names.add(name));
     if (value === undefined) return;
-    for (const one of names) this.#add(secretsInParameter(one, value, this.#declared));
+    for (const knownName of names) this.#add(secretsInParameter(knownName, value, this.#declared));
     if (position.inAlerts) this.#add(secretsInRecipient(value));
   }
 

@@ -20,7 +20,9 @@ export function managedObjects(
   localCib = cib,
 ): ReadonlyMap<string, readonly string[]> {
   const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
-  const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
+  const templates = new Map(
+    childrenNamed(resources, "template").map((template) => [template.attributes["id"], template]),
+  );
   return new Map(
     primitivesIn(resources).map((primitive) => {
       const template = templates.get(primitive.attributes["template"]);
@@ -81,7 +83,8 @@ function objectsOf(
   if (traits.unitParameter ?? traits.addressParameter ?? traits.diskParameter ?? traits.mountParameter) return objects;
 
   const tokens = all.map(([name, value]) => `${name}=${value}`).sort();
-  // Without parameters, two OCF resources of one type may well manage different objects.
+  // Any other resource is identified by its agent and parameters. If it has no parameters, its id is added: two such
+  // resources of one type may well manage different objects.
   return [[kind, provider, type, ...(tokens.length === 0 ? [id] : tokens)].join("\n")];
 }
 

@@ -37,7 +37,10 @@ function devicesOf({ addresses, device }: Binding): string[] {
   );
 }
 
-/** Empty unless systemd-networkd manages the interface. networkctl shows the same, but needs D-Bus. */
+/**
+ * The path of the interface's .network file; empty unless systemd-networkd manages it. networkctl shows the same, but
+ * needs D-Bus.
+ */
 async function networkFileOf(device: string): Promise<string> {
   const index = (await textAt(`/sys/class/net/${device}/ifindex`)).trim();
   return propertyOf(await textAt(`/run/systemd/netif/links/${index}`), "NETWORK_FILE");

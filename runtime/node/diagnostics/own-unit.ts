@@ -16,7 +16,7 @@ const MIN_TASKS = 10_000;
 /** Units that must outlast the node at shutdown, beyond systemd's defaults. */
 const PREREQUISITES = ["remote-fs.target", COROSYNC_UNIT, "resource-agents-deps.target"];
 
-/** Undefined outside a unit. */
+/** The name of this process's service unit; undefined outside a unit. */
 export function ownUnit(): string | undefined {
   const path = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
   return path.split("/").find((part) => part.endsWith(".service"));
@@ -43,7 +43,10 @@ export async function isDelegated(): Promise<boolean> {
   return propertyOf(stdout, "Delegate") === "yes" && propertyOf(stdout, "MainPID") === `${process.pid}`;
 }
 
-/** For the node's own process. Only root can run `su`, behind which the fallback can lose a process. */
+/**
+ * Reports that the node has no control groups, and so tracks processes by marks (os/processes/marks.ts). That can lose
+ * a process behind `su`, which matters only if the node runs as root. Call in the node's own process.
+ */
 export function trackingFindings(): readonly MachineResult[] {
   if (hasControlGroups() || process.geteuid?.() !== 0) return [];
 

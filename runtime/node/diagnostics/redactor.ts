@@ -14,8 +14,8 @@ interface Redaction {
 }
 
 /**
- * Besides the known secrets, it hides the quoted output of services, and every parameter of an agent that cannot be
- * queried.
+ * Hides the known secrets, the quoted output of services, and every parameter of an agent that cannot be asked which of
+ * its parameters are secret.
  */
 export class Redactor {
   readonly #source: SecretSource;
@@ -32,7 +32,7 @@ export class Redactor {
     known.useSecretNames((configuration) => source.secretNames(configuration));
   }
 
-  /** For administrators: the same, but it leaves the output of services. */
+  /** A redactor for administrators, which leaves the output of services in place. */
   get keepingOutput(): Redactor {
     this.#keepingOutput ??= new Redactor(this.#source, this.#known, { keepsOutput: true });
     return this.#keepingOutput;
@@ -47,7 +47,7 @@ export class Redactor {
     return (await this.#redactionOf(cib)).redactText;
   }
 
-  /** The same for texts about the past, which may name resources that no longer exist. */
+  /** Like `textRedactor`, for texts about the past, which may name resources that no longer exist. */
   async historyRedactor(cib: Element): Promise<(text: string) => string> {
     await this.#known.learnPast();
     return await this.textRedactor(cib);

@@ -57,7 +57,7 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
   };
 }
 
-/** A machine without systemd has nothing to tell. */
+/** Inspects the unit on this machine. The result is empty if systemctl fails, as on a machine without systemd. */
 export function inspectUnitHere({ unit, resource }: RpcParams<"unit">): Promise<UnitInspection> {
   const systemctl: Systemctl = async (args) =>
     (await runTool(["systemctl", ...args], { timeoutMs: TIMEOUT_MS })).stdout;

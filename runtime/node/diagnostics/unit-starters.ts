@@ -1,5 +1,9 @@
-// Asks systemd what can start a unit behind the cluster's back: the boot, a trigger, or its own `Restart=`.
-// Source: systemd.unit(5). A unit lists as its dependents only units that are loaded, as all of the boot are.
+// Asks systemd what can start a resource's unit outside the cluster's control: the boot, a trigger, or its own
+// `Restart=`. The check covers the unit's family: the unit, and those that start and stop with it
+// (sdk/systemd/family.ts).
+//
+// A unit lists only loaded units as its dependents. That is enough, because all units of the boot are loaded.
+// Source: systemd.unit(5).
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
@@ -55,7 +59,7 @@ export function unitReader(systemctl: Systemctl): ReadUnits {
 function isLiveStarter(starter: ShownUnit, unit: ShownUnit): boolean {
   if (phaseOf(starter) !== "up" || isResource(starter)) return false;
 
-  // The unit's own start has brought it up, and the stop takes it down.
+  // A starter that the unit itself has pulled in does not count: the unit's stop takes it down.
   const isOwn = phaseOf(unit) !== "down" && pulledInBy([unit]).includes(idOf(starter));
   return !isOwn && listProperty(unit, "TriggeredBy", "UpheldBy").includes(idOf(starter));
 }
@@ -113,7 +117,10 @@ export async function starterFindings(
   return findings;
 }
 
-/** A drop-in whose name sorts after the cluster's has the last word. */
+/**
+ * Finds a drop-in that overrides the cluster's `Restart=no`. It does so if its name sorts after that of the cluster's
+ * drop-in.
+ */
 async function restartFindings(unit: ShownUnit, resource: string): Promise<MachineResult[]> {
   const restart = unitProperty(unit, "Restart");
   const later = listProperty(unit, "DropInPaths").filter((path) => basename(path) > DROP_INS.resource);
@@ -127,7 +134,10 @@ async function restartFindings(unit: ShownUnit, resource: string): Promise<Machi
   return [];
 }
 
-/** A target or a one-shot unit has no process of its own, so the services that it starts are what the resource runs. */
+/**
+ * Finds the services that the resource's unit starts, but does not stop. This concerns a target or a one-shot unit: it
+ * has no process of its own, so those services are what the resource runs.
+ */
 async function uncoveredFindings(read: ReadUnits, family: Family, resource: string): Promise<MachineResult[]> {
   const { main } = family;
   if (!idOf(main).endsWith(".target") && unitProperty(main, "Type") !== "oneshot") return [];

@@ -90,9 +90,8 @@ export class EventHistory {
 }
 
 /**
- * The latest matching events in a state directory, oldest first. Skips unreadable lines.
- * Searches the redacted text: older releases stored secrets, and a search of the stored text would reveal one letter by
- * letter.
+ * The latest matching events in a state directory, oldest first. Skips unreadable lines. Searches the redacted text:
+ * older releases stored secrets, and searches of the stored text could reveal a secret letter by letter.
  */
 export async function findEvents(
   directory: string,
@@ -113,13 +112,16 @@ export async function findEvents(
   return found.slice(-query.limit).map(redacted);
 }
 
-/** Most searches are for a short period, and parsing a full history would take a second. */
+/**
+ * Checks a line's time without parsing it. Most searches are for a short period, and parsing a full history would take
+ * a second.
+ */
 function mayBeInPeriod(line: string, { sinceEpochMs, untilEpochMs }: EventQuery): boolean {
   const time = /^\{"epochMs":([\d.]+),/.exec(line)?.[1];
   return time === undefined || (Number(time) >= sinceEpochMs && Number(time) <= untilEpochMs);
 }
 
-/** In batches, because a promise for each line costs more than reading it. */
+/** Reads the lines in batches, because a promise for each line costs more than reading it. */
 async function* linesOf(path: string): AsyncGenerator<string[]> {
   let rest = "";
   for await (const chunk of createReadStream(path, "utf8")) {

@@ -37,7 +37,7 @@ export class NodeEvents {
 
   add(raw: OwnEvent): void {
     const text = redactOrWithhold(raw.text, this.#deps.redact);
-    // Clients and peers reject a longer one. It is cut after the redaction, which must see each secret whole.
+    // Clients and peers reject a longer text. Cut it after the redaction, which must see each secret whole.
     const event = { ...raw, text: text.slice(0, MESSAGE_LIMITS.textCharacters) };
     this.#deps.observers.notify((listener) => listener.event?.(event));
     this.#recent.add(event);

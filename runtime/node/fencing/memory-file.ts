@@ -1,4 +1,6 @@
-// Keeps what a node remembers of its own fencing for one boot: in the state directory, with a copy in the boot memory.
+// Stores what a node remembers of its own fencing, such as its keys on shared storage (services/fencer/memory.ts). The
+// record is valid for one boot. It has two copies: in the state directory, and in the boot memory, a directory in a
+// memory file system.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +14,7 @@ import { bootId } from "../../os/processes/proc.ts";
 import type { BootMemory } from "../../plugin-host/mod.ts";
 import { type FencingMemory, fencingMemorySchema } from "../../services/fencer/memory.ts";
 
-/** Without ".json", which names the resources in the boot memory. */
+/** The file's name. It has no ".json", because such files in the boot memory belong to resources. */
 const FILE = "fencing";
 
 const validator = Compile(Type.Object({ boot: Type.String(), count: Type.Number(), memory: fencingMemorySchema }));
@@ -23,7 +25,7 @@ export class FencingMemoryFile {
   readonly #file: string;
   readonly #bootMemory: Pick<BootMemory, "read" | "write">;
   readonly #boot: string;
-  /** Counts the writes, because either copy can miss one. */
+  /** Numbers the writes, so that the newer copy is known if a write has reached only one of them. */
   #count: number;
 
   constructor(stateDirectory: string, bootMemory: Pick<BootMemory, "read" | "write">, boot = bootId() ?? "") {

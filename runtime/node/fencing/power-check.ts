@@ -23,9 +23,12 @@ import { levelsFor } from "../../services/fencer/fence.ts";
 import { remoteState } from "../../services/remote/node-state.ts";
 import type { SbdSlots } from "./sbd-slots.ts";
 
-/** A quarter of a requested check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
+/**
+ * The least time that a reading gets: a quarter of a requested check, so that a dead BMC leaves time for the others.
+ * Fencing has its own timeouts.
+ */
 const READING_TIMEOUT_MS = 10_000;
-/** Nobody waits for a periodic check. It still ends before the next is due. */
+/** Generous, because nobody waits for a periodic check. The check still ends before the next is due. */
 const PERIODIC_CHECK_TIMEOUT_MS = 300_000;
 /** A fence may be given many minutes to switch, but no reading that works takes longer than this. */
 const MAX_READING_TIMEOUT_MS = 60_000;
@@ -45,7 +48,7 @@ export interface PowerCheckDeps {
 interface Target {
   readonly node: string;
   readonly device: FenceDevice;
-  /** A reading holds as long as this stays the same. */
+  /** Covers the node's incarnation and the device's setup. A reading is valid as long as this key stays the same. */
   readonly key: string;
 }
 
@@ -57,14 +60,14 @@ interface TimedReading {
 export interface LatestReadings {
   readonly readings: readonly PowerReading[];
   readonly isComplete: boolean;
-  /** Of the oldest. A watchdog does not count, because its promise is in the CIB. */
+  /** The age of the oldest reading. Watchdogs do not count: their state comes from the CIB, so it does not age. */
   readonly ageMs: number;
 }
 
 export class PowerCheck {
   readonly #options: PowerCheckDeps;
   #pending: Promise<readonly PowerReading[]> | undefined;
-  /** Negative, so that the ids cannot collide with the fencer's. */
+  /** The id of the last device call. The ids are negative, so that they cannot collide with the fencer's. */
   #lastCall = 0;
   /** By the key of the target. */
   readonly #latest = new Map<string, TimedReading>();
@@ -74,7 +77,8 @@ export class PowerCheck {
   }
 
   /**
-   * For a caller who waits. A device gets more time only if it is known to be slow. Concurrent callers share one check.
+   * Reads all targets for a caller who waits. A device gets more than `READING_TIMEOUT_MS` only if its last reading was
+   * slow. Concurrent callers share one check.
    */
   read(): Promise<readonly PowerReading[]> {
     const allowedMs = ({ key }: Target): number => {
@@ -87,7 +91,10 @@ export class PowerCheck {
     return this.#pending;
   }
 
-  /** For the periodic check. A reading gets half the time of a fence, which must also switch. */
+  /**
+   * Reads all targets for the periodic check. A reading gets half the timeout of a fence, which must also switch the
+   * power.
+   */
   readPatiently(): Promise<readonly PowerReading[]> {
     const fenceMs = parseIntervalMs(propertiesOf(this.#options.cib(), momentNow()).fencingTimeout);
     const allowedMs = ({ device }: Target) => Math.ceil(deviceTimeoutMs(device, "reboot", fenceMs) / 2);
@@ -120,13 +127,16 @@ export class PowerCheck {
       const last = this.#latest.get(target.key)?.reading;
       const isSkipped = reading.problem === NO_TIME && last !== undefined;
       if (!isSkipped) this.#latest.set(target.key, { reading, readMs: runClock.nowMs() });
-      // A failure holds until a reading says otherwise.
+      // If there was no time for this reading, report the last failure again: only a new reading clears it.
       readings.push(isSkipped && last.problem !== undefined ? last : reading);
     }
     return readings;
   }
 
-  /** Each node starts with its successor, so that they do not all ask one BMC at once. */
+  /**
+   * The pairs of node and device to read. The list begins with the node after this node, so that the members do not all
+   * ask the same BMC at once.
+   */
   #targets(): Target[] {
     const { self, cib, incarnationOf } = this.#options;
     const nodes = this.#options.nodes();
@@ -168,8 +178,8 @@ export class PowerCheck {
   }
 
   /**
-   * A watchdog cannot be tested from outside; the node's promise is in the CIB. The way to its slot on a shared disk
-   * can.
+   * A watchdog cannot be tested from outside. So this checks that the node has published its promise to reset itself in
+   * the CIB, and, with a shared disk, that its slot there can be read.
    */
   async #readWatchdog(node: string, timeoutMs: number): Promise<DeviceOutcome> {
     const promise = promiseByName(this.#options.cib(), node);

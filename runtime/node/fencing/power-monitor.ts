@@ -15,12 +15,15 @@ import type { OwnEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
 
-/** Right after a start the devices are busy, and the other nodes are starting too. */
+/** The delay of the first check. Right after a start the devices are busy, and the other nodes are starting too. */
 const FIRST_CHECK_MS = 60_000;
-/** Instead, once the cluster is quiet: until then, nobody knows whether this node can fence. */
+/** The shorter delay once the cluster is quiet. Until the first check, nobody knows whether this node can fence. */
 const EARLY_CHECK_MS = 3_000;
 const CHECK_INTERVAL_MS = 600_000;
-/** While a device fails. Its repair may show only on another node, which monitors it or fences through it. */
+/**
+ * The interval while a device fails. This node may get no other sign of the repair, because another node may be
+ * monitoring the device.
+ */
 const RETRY_INTERVAL_MS = 60_000;
 
 export interface PowerMonitorDeps {
@@ -31,7 +34,7 @@ export interface PowerMonitorDeps {
   /** Whether the device must report this node as on, because it is a member of the view. */
   readonly isOn: (node: string, device: string) => boolean;
   readonly isStorage: (device: string) => boolean;
-  /** Whether that is this node's machine. */
+  /** Whether the machine that a device reports is this node's own. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
   readonly emit: (event: OwnEvent) => void;
@@ -49,12 +52,12 @@ export class PowerMonitor {
   #cancel: () => void = () => undefined;
   #isStopped = false;
   /**
-   * False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every
-   * reading.
+   * Whether the next check may be brought forward. False during a check and in the wait after an early check: a device
+   * whose monitor succeeds may still fail every reading, and would otherwise be read after each monitor.
    */
   #mayReadEarly = true;
   #hasChecked = false;
-  /** The next check is a whole interval after the last. */
+  /** The timer is set to the full `CHECK_INTERVAL_MS`. */
   #isResting = false;
 
   constructor(options: PowerMonitorDeps) {
@@ -66,8 +69,8 @@ export class PowerMonitor {
   }
 
   /**
-   * One sentence for each device and cause, covering all affected nodes. Whether they can still be fenced is for the
-   * assessment to say.
+   * One sentence for each device and cause, covering all affected nodes. The readiness assessment tells whether these
+   * nodes can still be fenced.
    */
   get problems(): readonly string[] {
     const { self } = this.#options;
@@ -137,7 +140,9 @@ export class PowerMonitor {
       const text = `${reading.device} does not work for ${reading.node} from ${this.#options.self}: ${reason}`;
       if (!this.#failing.has(key)) this.#emit("fence-device-fails", text, reading, "warning");
     }
-    for (const reading of readings.filter((one) => this.#failing.has(keyOf(one)) && !failing.has(keyOf(one)))) {
+    for (const reading of readings.filter(
+      (candidate) => this.#failing.has(keyOf(candidate)) && !failing.has(keyOf(candidate)),
+    )) {
       const text = `${reading.device} reads the power of ${reading.node} from ${this.#options.self} again.`;
       this.#emit("fence-device-works", text, reading, "info");
     }

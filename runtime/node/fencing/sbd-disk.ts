@@ -19,7 +19,7 @@ const LARGEST_NAME = 63;
 /** Two nodes may claim the same free slot at once. The one that reads its own name after this delay owns it. */
 const CLAIM_MS = 2_000;
 
-/** `sbd` knows further messages. */
+/** The codes of the messages in a slot. The program `sbd` knows more. */
 export const SBD_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crashdump: 5 } as const;
 
 /** Messages that require a reset. */
@@ -132,7 +132,7 @@ export class SbdDisk {
     return { incarnation: target === undefined ? undefined : Number(target) };
   }
 
-  /** Never rejects: each write was synchronous. */
+  /** Never rejects. A failure loses nothing, because each write was synchronous. */
   async close(): Promise<void> {
     await this.#call("close", [...this.#handle]).catch(() => {});
   }

@@ -1,4 +1,5 @@
-// Polls this node's SBD slot every second while the watchdog is armed.
+// Polls this node's slot on the SBD shared disk (sbd-disk.ts) for a reset request, every second while the watchdog is
+// armed.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Incarnation } from "../../kernel/membership/view.ts";
@@ -65,8 +66,9 @@ export class SbdMonitor {
   async #watch(disk: SbdDisk, slot: number): Promise<void> {
     const { node, incarnation, onReading } = this.#options;
     if (!this.#hasRead) {
-      // Clear a request for an earlier incarnation, whose number is higher if the clock is not set yet. Once this one
-      // has reported a reading, the peers rely on it to obey every message.
+      // Before the first reading, clear a request that targets another incarnation. Any other number counts as earlier:
+      // it may be higher if the clock is not set yet. After the first reading, the peers rely on this node to obey
+      // every message.
       const message = await disk.resetRequest(slot);
       if (message !== undefined && message.incarnation !== incarnation) await disk.send(slot, SBD_MESSAGE.clear, node);
     }

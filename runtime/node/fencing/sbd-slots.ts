@@ -1,5 +1,6 @@
-// Writes and checks the SBD slots of other nodes. A disk has one visit at a time, so one that hangs holds one thread of
-// a helper process, however often a fence is tried.
+// Writes and checks the slots of other nodes on an SBD shared disk (sbd-disk.ts). A visit opens the disk, uses one slot
+// and closes the disk. Each disk has one visit at a time, so a disk that hangs blocks only one thread of a helper
+// process, however often a fence is tried.
 
 import { EventEmitter, once } from "node:events";
 import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
@@ -21,9 +22,9 @@ export class SbdSlots {
   readonly #call: Call;
   /** The disks with a visit that has not ended, even if nobody waits for it. */
   readonly #busy = new Set<string>();
-  /** Emits `free`. */
+  /** Emits `free` when a visit ends. */
   readonly #events = new EventEmitter().setMaxListeners(0);
-  /** By call id. */
+  /** Aborts each pending reset, by call id. */
   readonly #resets = new Map<number, AbortController>();
 
   constructor(call: Call) {

@@ -125,8 +125,8 @@ function setUp(descriptor: number, device: string, wantedMs: number): number {
 }
 
 /**
- * Sets the shortest timeout from `wantedMs` on that the driver accepts: iTCO_wdt, wdat_wdt and mei_wdt refuse short
- * ones. Like `set`, it returns 0 or an errno.
+ * Sets the shortest timeout of at least `wantedMs` that the driver accepts: iTCO_wdt, wdat_wdt and mei_wdt refuse short
+ * timeouts. Like `set`, it returns 0 or an errno.
  */
 export function requestTimeout(wantedMs: number, set: (seconds: number) => number): number {
   for (let seconds = Math.ceil(wantedMs / 1000); ; seconds += 1) {

@@ -12,7 +12,7 @@ import { UnknownSenders } from "./unknown-senders.ts";
 import type { NetworkStart } from "./worker-protocol.ts";
 
 /**
- * Listens for this time. Returns the node's links with the addresses at which a peer has reached it; undefined if none
+ * Listens for `forMs`. Returns the node's links with the addresses at which a peer has reached it; undefined if no peer
  * has.
  */
 export async function searchAddress(
@@ -20,7 +20,11 @@ export async function searchAddress(
   links: Readonly<Links>,
   forMs: number,
 ): Promise<Links | undefined> {
-  const cipher = new DatagramCipher({ ...start, self: start.self.number, peers: start.peers.map((one) => one.number) });
+  const cipher = new DatagramCipher({
+    ...start,
+    self: start.self.number,
+    peers: start.peers.map((peer) => peer.number),
+  });
   const senders = new UnknownSenders(cipher);
   const found = new Map<number, Link>();
 
@@ -39,7 +43,10 @@ export async function searchAddress(
   return found.size === 0 ? undefined : links.map((link, at) => found.get(at) ?? link);
 }
 
-/** Not the addresses of other nodes, which may run on the same machine. */
+/**
+ * The addresses and ports to listen on. Those of configured nodes are left out: other nodes may run on the same
+ * machine.
+ */
 function candidates({ self, peers, transport }: NetworkStart, links: Readonly<Links>): Link[] {
   if (transport.name !== "udp") return [];
   const known = [self, ...peers].flatMap(({ addresses, others = [] }) => [addresses, ...others].flat());

@@ -8,8 +8,8 @@
 //   1  wire version      12  sender id                     28  incarnation of the sender    44  ciphertext, then 16 bytes of tag
 //   2  feature level     16  receiver id
 //
-// A machine that has replaced another hides its generation in the second half of the session, which still looks random
-// to earlier releases.
+// When the machine of a node is replaced, the new machine gets a higher generation number, by which peers refuse the
+// old one. The number is masked into the second half of the session, which still looks random to earlier releases.
 
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { assert } from "../../kernel/assert.ts";
@@ -80,7 +80,7 @@ export interface CipherOptions extends ClusterKeys {
 interface PeerSession {
   readonly session: Buffer;
   readonly incarnation: Incarnation;
-  /** One for each cluster key. */
+  /** The session's derived keys, one for each cluster key. */
   keys: readonly Buffer[];
   readonly window: ReplayWindow;
 }
@@ -148,6 +148,7 @@ export class DatagramCipher {
     this.#session.copy(header, 20);
     writeUint64(header, incarnation, 28);
     writeUint64(header, this.#counter, 36);
+
     const cipher = createCipheriv("aes-256-gcm", this.#key, nonceOf(header), { authTagLength: TAG_BYTES });
     cipher.setAAD(header);
     const body = cipher.update(plain);
@@ -232,13 +233,19 @@ function newSession({ incarnation, generation }: CipherOptions): Buffer {
   return session;
 }
 
-/** 0 for a node's first machine, whose session is all random. One in a million of those passes for a later one. */
+/**
+ * The generation that a session carries; 0 for a node's first machine, whose session is all random. By chance, one in a
+ * million of those sessions reads as a later generation.
+ */
 function generationOf(session: Buffer, incarnation: Incarnation): number {
   const generation = (generationMask(session, incarnation) ^ session.readInt32BE(4)) >>> 0;
   return generation <= MAX_GENERATION ? generation : 0;
 }
 
-/** Depends on the incarnation, so that the sessions of two incarnations still differ in 64 bits: each is a key. */
+/**
+ * The mask of the generation. It depends on the incarnation, so that the sessions of two incarnations still differ in
+ * all 64 bits: each session yields an encryption key.
+ */
 function generationMask(session: Buffer, incarnation: Incarnation): number {
   return createHash("sha256").update(session.subarray(0, 4)).update(`${incarnation}`).digest().readInt32BE(0);
 }

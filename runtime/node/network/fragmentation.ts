@@ -46,7 +46,7 @@ export class DatagramParts {
   /** The received parts by sender, then by incarnation and id (oldest first), then by index. */
   readonly #incomplete = new Map<NodeId, Map<string, Map<number, Uint8Array>>>();
   #lastId = 0;
-  /** A heartbeat goes to every peer on every link. */
+  /** The last encoding, for reuse: the same heartbeat goes to every peer on every link. */
   #last: { readonly datagram: object; readonly whole: Uint8Array } | undefined;
 
   /** `maxBytes`: the largest encrypted datagram that the transport may get. */

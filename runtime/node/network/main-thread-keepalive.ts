@@ -21,7 +21,7 @@ export class MainThreadKeepalive {
   #fastTimer: NodeJS.Timeout | undefined;
   #urgentOperations = 0;
   #lastTickMs = nowMs();
-  /** When a keepalive is overdue. Never, unless the tick runs. */
+  /** The time from which a keepalive is overdue. Infinity while the tick is stopped. */
   #overdueMs = Number.POSITIVE_INFINITY;
   #lag = { sinceMs: nowMs(), longestMs: 0, beforeMs: 0 };
 
@@ -60,8 +60,9 @@ export class MainThreadKeepalive {
   }
 
   /**
-   * For an urgent operation whose completion only this thread can observe. Until the returned function is called, time
-   * in which this thread cannot run barely counts toward the node's deadlines.
+   * Ticks every `FAST_TICK_MS` until the returned function is called. Use it for an urgent operation whose end only
+   * this thread can observe, such as a disk write. A stall of this thread then barely counts toward the node's
+   * deadlines.
    */
   tickFaster(): () => void {
     this.#urgentOperations += 1;

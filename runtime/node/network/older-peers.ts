@@ -1,4 +1,5 @@
-// Peers below `MIN_MEMBER_LEVEL`, whose datagrams are dropped, so that they count as absent.
+// Tracks peers whose release is too old to be a member (below `MIN_MEMBER_LEVEL`). Their datagrams are dropped, so they
+// count as absent.
 //
 // A starting node must not take them for absent: they may be the running cluster, which it would fence. So the network
 // thread withholds the first view while the node is alone and hears one. Without a view, the node machine does nothing
@@ -8,9 +9,12 @@ import type { Timers } from "../../kernel/driver.ts";
 import { PREVIOUS_RELEASE } from "../../kernel/release.ts";
 import type { FromNetwork, NetworkStart } from "./worker-protocol.ts";
 
-/** Every release answers a new peer's first heartbeat at once. Listening past the second allows for a lost one. */
+/**
+ * How long a starting node listens, in heartbeat intervals. Every release answers a new peer's first heartbeat at once,
+ * and listening past the second heartbeat allows for the loss of the first.
+ */
 const LISTEN_INTERVALS = 1.5;
-/** What the default interval gives. A longer interval does not delay the answer. */
+/** The listening time with the default interval. A longer interval does not delay the answer, so it needs no more. */
 const MAX_LISTEN_MS = 300;
 
 type ViewMessage = Extract<FromNetwork, { type: "view" }>;
@@ -24,7 +28,7 @@ export interface OlderPeersDeps {
 
 export class OlderPeers {
   readonly #deps: OlderPeersDeps;
-  /** When each counts as gone, by node name. */
+  /** The time at which each older peer counts as gone, by node name. */
   readonly #goneMs = new Map<string, number>();
   #isWaiting: boolean;
   #withheld: ViewMessage | undefined;
@@ -62,7 +66,10 @@ export class OlderPeers {
     else this.#deps.post(message);
   }
 
-  /** A peer of the previous release stays with the older nodes, so its refusal is no fault of the network. */
+  /**
+   * Whether the wait explains a note of the membership, which is then not reported. A peer of the previous release
+   * stays with the older nodes, so it forms no cluster with this node, and the network is not at fault.
+   */
   explains(code: string): boolean {
     return this.#isWaiting && code === "peer-disagrees";
   }

@@ -1,6 +1,6 @@
-// Incarnations that a wrong clock has numbered. Without a stored incarnation, the number comes from the clock alone,
-// and the peers take one that is below the last for a replay. Once the clock is set, the node starts a new incarnation,
-// which gets in, so the peers need not trust anything more.
+// Handles incarnation numbers that are too low because the clock was wrong at the start. A node without a stored
+// incarnation takes the number from the clock alone. If that is below its last number, the peers drop its datagrams as
+// replays. So once the clock is set, the node starts a new incarnation, which the peers accept by their usual rule.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
@@ -13,9 +13,12 @@ import type { NetworkLink } from "./worker-link.ts";
 import type { TransportReport } from "./worker-protocol.ts";
 
 const CHECK_INTERVAL_MS = 1_000;
-/** A node that hears a peer normally shares a view with it in less than one interval. */
+/**
+ * After this many checks in a row, the node counts as shut out. A node that hears a peer normally shares a view with it
+ * in less than one interval.
+ */
 const SHUT_OUT_CHECKS = 3;
-/** Less than a machine takes to be replaced, so a smaller error shuts no node out. */
+/** A smaller error of the clock is ignored. It shuts no node out, because replacing a machine takes longer. */
 const MIN_STEP_MS = 10_000;
 
 export interface IncarnationWatch {
@@ -63,9 +66,10 @@ export function watchIncarnation(watch: IncarnationWatch): { changed(): void; st
 }
 
 /**
- * Tells the network of incarnations that it may never have heard, because this node has restarted since. A fence of
- * such an incarnation covers all lower numbers, so a member with one would count as off while it runs. Call the result
- * whenever the quorum state or the CIB may have changed.
+ * Tells the network thread the last known incarnation of each absent peer, so that it refuses lower numbers. The thread
+ * may never have heard that incarnation, if this node has restarted since. A fence of an incarnation covers all lower
+ * numbers, so a member with a lower number would count as off while it runs. Call the result whenever the quorum state
+ * or the CIB may have changed.
  */
 export function refuseOutdatedPeers(
   node: { readonly cib: Element; readonly standing: QuorumState | undefined },

@@ -1,5 +1,6 @@
-// Carries datagrams between all addresses of this node and of its peers. A transport knows one address for each node
-// and link. So a peer's other addresses are further peers of the transport, and this node's are further transports.
+// Carries datagrams between all addresses of this node and of its peers. A node can have several sets of addresses, as
+// during a change of address, but a transport knows only one address for each node and link. So each further set of a
+// peer is given to the transport as an extra peer, and each further set of this node gets a transport of its own.
 
 import type { TransportPeer, TransportProvides } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -10,14 +11,17 @@ import type { Route } from "../../services/roster/contract.ts";
 import { bindCode } from "./transport-failure.ts";
 import type { NetworkNode } from "./worker-protocol.ts";
 
-/** Far below the detection time, because the node may have no other address meanwhile. */
+/**
+ * The first delay before an address is tried again. It is far below the detection time, because the node may have no
+ * other address meanwhile.
+ */
 const FIRST_REOPEN_MS = 2;
 const MAX_REOPEN_MS = 2_000;
-/** After about half a second. */
+/** The retry at which a failure is logged: after about half a second. */
 const WARNING_RETRY = 8;
 /**
- * For an address that the node has just closed. A child process that is being started holds a copy of each socket until
- * it executes its program, and an interface may be down.
+ * The errors that may pass, for an address that the node has just closed. A child process that is being started holds a
+ * copy of each socket until it executes its program, and an interface may be down.
  */
 const TRANSIENT: ReadonlySet<string> = new Set(["EADDRINUSE", "EADDRNOTAVAIL"]);
 
@@ -35,6 +39,7 @@ export interface RoutesDeps {
 /** One set of a peer's addresses. */
 interface Remote extends TransportPeer {
   readonly node: number;
+  /** The addresses of a machine that was replaced. It is sent only the notice of its removal. */
   readonly isRetired: boolean;
 }
 
@@ -44,7 +49,10 @@ interface Local {
   /** The links that its transport serves; undefined: all. */
   readonly links: readonly number[] | undefined;
   transport?: OpenedTransport;
-  /** One for each attempt to open it, so that a transport that has ended leaves no listener behind. */
+  /**
+   * Ends the transport. Each attempt to open it has a new controller, so that an ended transport leaves no listener
+   * behind.
+   */
   ending?: AbortController;
 }
 
@@ -54,7 +62,7 @@ interface Failure {
 }
 
 function remotesOf({ number: node, id, addresses, others = [], retired }: NetworkNode): Remote[] {
-  // No node has a space in its name.
+  // The ids of the extra peers contain a space, so they cannot collide with a node's name.
   return [
     { node, id, addresses, isRetired: false },
     ...others.map((set, index) => ({ node, id: `${id} (address ${index + 2})`, addresses: set, isRetired: false })),
@@ -153,6 +161,7 @@ export class Routes {
 
       for (const remote of remotes) {
         const to = remote.addresses[link];
+        // Two sets may have the same address on this link. Only the first gets a copy.
         const isRepeated = remotes.find((other) => other.addresses[link] === to) !== remote;
         if (isRepeated || (remote.isRetired && !includesRetired)) continue;
         if (isPlain || isSameFamily(addresses[link], to)) transport.connection.send(remote.id, index, encrypt());
@@ -253,7 +262,7 @@ export class HeardRoutes {
 
     const expired = [...this.#heard].filter(([, { atMs }]) => nowMs - atMs > this.#withinMs);
     for (const [old] of expired) this.#heard.delete(old);
-    if (isNew || expired.length > 0) this.#report([...this.#heard.values()].map((one) => one.route));
+    if (isNew || expired.length > 0) this.#report([...this.#heard.values()].map((heard) => heard.route));
   }
 
   clear(): void {

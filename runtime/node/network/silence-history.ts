@@ -41,7 +41,7 @@ export class SilenceHistory {
 /** Suggests a shorter detection timeout, if one is safe. `longestMs` has one entry for each peer. */
 export function detectionAdvice(longestMs: readonly number[], detectionTimeoutMs: number): string | undefined {
   const worstMs = Math.max(...longestMs);
-  const shorterMs = SHORTER_MS.find((one) => one >= MARGIN * worstMs && one < detectionTimeoutMs);
+  const shorterMs = SHORTER_MS.find((ms) => ms >= MARGIN * worstMs && ms < detectionTimeoutMs);
   if (longestMs.length === 0 || shorterMs === undefined) return undefined;
   return (
     `In the last week, no node was silent for more than ${Math.ceil(worstMs)} ms. With "detectionTimeoutMs": ${shorterMs} on all nodes, ` +

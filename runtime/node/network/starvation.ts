@@ -1,18 +1,21 @@
-// Measures, from the network thread, how long a silent main thread waits for a core. That time is no sign of a hang.
-// See docs/internals/time-slices.md.
+// Measures, from the network thread, how long a silent main thread has waited for a CPU core. That time does not count
+// as a hang of the main thread. See docs/internals/time-slices.md.
 //
 // Sources: proc_pid_stat(5), and "Scheduler Statistics" in the kernel's documentation.
 
 import type { Timers } from "../../kernel/driver.ts";
 import { procText } from "../../os/processes/proc.ts";
 
-/** Shares of `mainSilenceMs`. The first is longer than the keepalive's interval, so a healthy node takes no samples. */
+/**
+ * The delays of the first and of each further sample, as shares of `mainSilenceMs`. The first is longer than the
+ * keepalive's interval, so a healthy node takes no samples.
+ */
 const FIRST_SAMPLE_SHARE = 1 / 4;
 const NEXT_SAMPLE_SHARE = 1 / 30;
 
 export interface ThreadTimes {
   readonly cpuMs: number;
-  /** On a run queue. The kernel adds a wait only at its end. */
+  /** The time spent on a run queue. The kernel adds a wait only at its end. */
   readonly queuedMs: number;
   readonly isRunnable: boolean;
 }

@@ -1,12 +1,12 @@
-// Reads announcements from senders that this node does not accept: it may have missed their new address, their addition
-// or a restore. Anybody can replay a datagram from any address, so only the authenticated content counts, never the
-// source.
+// Reads announcements of the node list from senders whose other datagrams this node drops. This node may have missed
+// their new address, their addition or a restore. Anybody can replay a datagram from any address, so only the
+// authenticated content counts, never the source.
 
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";
 import type { DatagramCipher, Decrypted } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 
-/** Each costs a key derivation, and a flood must not delay the heartbeats. */
+/** Each datagram costs a key derivation, and a flood must not delay the heartbeats. */
 const MAX_DATAGRAMS_PER_SECOND = 1_000;
 
 export class UnknownSenders {

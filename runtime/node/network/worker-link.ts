@@ -13,7 +13,7 @@ const OPEN_TIMEOUT_MS = 60_000;
 /** The worker has its own heap. These caps are far above its needs, and keep its young generation small. */
 const WORKER_MEMORY = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 2 };
 
-/** After this, a status response omits the network thread's part. */
+/** After this time, a status response omits the network thread's part. */
 const REPORT_TIMEOUT_MS = 1_000;
 const NO_REPORT: TransportReport = { peers: [] };
 

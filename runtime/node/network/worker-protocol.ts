@@ -10,11 +10,16 @@ import type { RosterHostInput, RosterOrder } from "../../services/roster/contrac
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 import type { ClusterKeys } from "./encryption.ts";
 
+/** A node as the network thread knows it. `id` is its name, as in the transport, and `number` is its node id. */
 export interface NetworkNode extends TransportPeer {
   readonly number: NodeId;
-  /** See `Contact`. Of this node, `generation` is that of its machine. */
+  /** The sets of addresses that the node uses beside `addresses`. */
   readonly others?: readonly (readonly string[])[];
+  /** The addresses of the node's replaced machine, which is only notified of its replacement. */
   readonly retired?: readonly string[];
+  /**
+   * For a peer, the lowest generation of its machine that is accepted. For this node, the generation of its machine.
+   */
   readonly generation?: number;
 }
 
@@ -52,7 +57,7 @@ export type ToNetwork =
   | Extract<WorkerInput, { type: "alive" | "chain" | "votes" | "exclude" | "watch" | "confirm" | "leave" }>
   /** Messages for members of the view, in order. */
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
-  /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
+  /** Drops the datagrams of the node's earlier incarnations, as if `incarnation` had been heard. */
   | { readonly type: "refuse-before"; readonly node: NodeId; readonly incarnation: Incarnation }
   | WatchdogOrder
   | { readonly type: "report"; readonly id: number }
@@ -69,7 +74,7 @@ export interface PeerReport {
   readonly name: string;
   /** `silenceMs` is undefined until something arrives on that link. */
   readonly links: readonly { readonly address: string; readonly silenceMs: number | undefined }[];
-  /** In the last week; see silence-history.ts. */
+  /** The longest silence in the last week; see silence-history.ts. */
   readonly longestSilenceMs: number;
   readonly sent: number;
   readonly received: number;

@@ -15,7 +15,10 @@ import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
 type Addressed = Pick<ConfiguredNode, "id" | "name" | "links">;
 
-/** `stored` has the roster: after a restart during a change of address, those in the file may not work. */
+/**
+ * The network thread's start data. `stored` is the stored CIB, whose roster adds addresses: after a restart during a
+ * change of address, those in the file may not work.
+ */
 export function networkStart(
   config: NodeConfig,
   keys: ClusterKeys,

@@ -1,5 +1,6 @@
 // The network thread: runs the transport, encryption, the codec and the membership machine under their own driver.
-// Nothing here waits for the main thread, so a busy main thread delays no heartbeat. The machine detects a hung one.
+// Nothing here waits for the main thread, so a busy main thread delays no heartbeat. The membership machine detects a
+// main thread that hangs.
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { TransportView } from "../../../sdk/mod.ts";
@@ -73,9 +74,12 @@ class NetworkThread {
   readonly #unknownSenders: UnknownSenders;
   readonly #machine: WorkerMachine;
   readonly #driver: Driver<WorkerInput, WorkerEffect>;
-  /** Peers of the transport that the membership does not know. */
+  /** The removed nodes. The transport still reaches them, but the membership does not know them. */
   #removed: ReadonlySet<number> = new Set();
-  /** Only while a node has several addresses. */
+  /**
+   * Whether the routes of received datagrams are reported. That is needed only while a node has several sets of
+   * addresses.
+   */
   #tracksRoutes = false;
   readonly #heard = new HeardRoutes(start.timing.detectionTimeoutMs, (routes) =>
     post({ type: "roster", report: "routes", routes }),
@@ -94,7 +98,10 @@ class NetworkThread {
   });
   #watchdog: ArmedWatchdog | undefined;
   #sbd: SbdMonitor | undefined;
-  /** This thread's own, so that the lease does not wait for the main thread. It starts with the first call. */
+  /**
+   * Makes the calls on the SBD disk. This thread has its own helper, so that the watchdog lease does not wait for the
+   * main thread. The helper starts with the first call.
+   */
   readonly #fileHelper = openFileHelper((text) => post({ type: "note", code: "file-helper", text }), { unref: true });
   /** The timeout that was requested when the watchdog was armed. */
   #wantedMs = 0;
@@ -179,6 +186,8 @@ class NetworkThread {
     const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
 
+    // A removed node or a replaced machine never reaches the membership. Its announcements are still read, as are those
+    // of unknown senders.
     const isShutOut = this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced);
     if (isShutOut || decrypted === "unknown-node" || decrypted === "misnumbered") this.receiveUnknown(encrypted);
     if (isShutOut) {
@@ -363,6 +372,7 @@ class NetworkThread {
     this.#driver.stop();
     this.#endStarvationWatch?.();
     this.#olderPeers.close();
+    // While resources may run here, the watchdog stays armed, and resets the machine.
     if (this.#isIdle) this.#disarm();
     this.#routes.abort();
     await this.#routes.close();

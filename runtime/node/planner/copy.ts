@@ -5,7 +5,10 @@ import { assert } from "../../kernel/assert.ts";
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 
-/** The tree in document order. An index refers to the children of the open element in the previous version. */
+/**
+ * One step of a walk through the new tree, in document order. An index refers to the children that the open element had
+ * in the previous version.
+ */
 export type CopyStep =
   /** Reuse the child at this index. */
   | number

@@ -12,7 +12,10 @@ export function sha256Hex(text: string): string {
   return hash("sha256", text, "hex");
 }
 
-/** Afterwards the digest and the size of this CIB are free, and those of a later one cost only what has changed. */
+/**
+ * Fills the caches of digest and size for this CIB, in time slices. For a later CIB, only the changed elements are then
+ * computed.
+ */
 export async function digestAhead(cib: Element): Promise<void> {
   const digestOf = createDigest(sha256Hex);
   await runInSlices(

@@ -13,7 +13,10 @@ import { BUILD, optionsAt, timedSchedule } from "./plans.ts";
 import { CibThread } from "./thread.ts";
 import type { FromPlanner, ToPlanner } from "./worker.ts";
 
-/** A slower thread is terminated, because the kernel would soon kill the whole node for it (scheduling-priority.ts). */
+/**
+ * A thread that takes longer is terminated. Linux would soon kill the whole node for a real-time thread that never
+ * blocks (os/scheduling-priority.ts).
+ */
 export const REPLY_TIMEOUT_MS = 25_000;
 /** After a failure, no thread is started for this long. */
 export const RESTART_DELAY_MS = 600_000;

@@ -8,8 +8,8 @@ import type { Scheduler } from "../../services/controller/effects.ts";
 import { type ScheduleOptions, schedule } from "../../services/scheduler/mod.ts";
 
 /**
- * Equal in both threads, unless another build was installed between their starts: built files are named by their
- * content.
+ * Identifies the build that a thread runs. It is equal in both threads, unless another build was installed between
+ * their starts: built files are named by their content.
  */
 export const BUILD = `${releaseVersion()} ${new URL(import.meta.url).pathname}`;
 

@@ -9,7 +9,7 @@ import { serveRequests, ThreadChannel } from "../../os/thread-channel.ts";
 import { Copy, type CopyStep, copyPieces } from "./copy.ts";
 import { BUILD } from "./plans.ts";
 
-/** Once it has ended, every request rejects. */
+/** The main thread's end. Once the thread has ended, every request rejects. */
 export class CibThread<Request extends object, Reply> {
   /** A string is a piece of the copy. */
   readonly channel: ThreadChannel<string | Request, Reply>;
@@ -29,7 +29,7 @@ export class CibThread<Request extends object, Reply> {
       if (cib !== undefined) await this.#copy(cib);
       return { reply: this.channel.request(request, timeout) };
     });
-    // Otherwise Node.js would deliver the next reply in the same turn of the event loop.
+    // Yield to the event loop, or Node.js would deliver the next reply in the same turn.
     return await reply.finally(nextTurn);
   }
 
@@ -46,7 +46,7 @@ export class CibThread<Request extends object, Reply> {
 
 /** The thread's end. Its `workerData` is the `BUILD` of the main thread. */
 export function serveWithCib<Request extends object>(answer: (request: Request, cib: Element) => unknown): void {
-  // A thread's files are read long after the start of the node.
+  // The thread's modules are loaded long after the node's start, so an upgrade may have replaced them.
   if (workerData !== BUILD) throw new Error("another release was installed while this node runs");
   const copy = new Copy();
 

@@ -18,7 +18,10 @@ export type FromPlanner =
   /** The plan, with the last of its synapses. */
   | { readonly type: "plan"; readonly plan: Plan };
 
-/** The main thread reads so many in a few milliseconds. */
+/**
+ * A plan is sent in pieces of this many synapses (the nodes of its graph). The main thread reads a piece in a few
+ * milliseconds.
+ */
 const SYNAPSES_AT_ONCE = 1_000;
 
 nameThread("planner");

@@ -16,9 +16,12 @@ import { resourcesAllowedOn } from "./placement.ts";
 type CallMessage = Extract<OwnerMessage, { type: "call" }>;
 type Parameters = AgentCall["parameters"];
 
-/** The scheduler plans these only where it places a resource. */
+/** The operations that the scheduler plans only on a node where it places the resource. */
 const PLACING_OPERATIONS: ReadonlySet<string> = new Set(["start", "migrate_from", "promote"]);
-/** The daemon cannot resolve it, and treats it like any secret that is missing. */
+/**
+ * Replaces a password that the node may not have. The daemon cannot resolve this reference, and treats it like any
+ * missing secret.
+ */
 const WITHHELD = secretReference("withheld");
 const NO_NAMES: ReadonlySet<string> = new Set();
 
@@ -45,11 +48,14 @@ export class Entitlements {
     this.#node = node;
     this.#deps = deps;
     for (const history of historiesOf(remoteState(deps.cib(), node))) {
-      const isPlaced = entriesOf(history).some((one) => PLACING_OPERATIONS.has(one.operation) && !isFailureCopy(one));
+      const isPlaced = entriesOf(history).some(
+        (entry) => PLACING_OPERATIONS.has(entry.operation) && !isFailureCopy(entry),
+      );
       if (isPlaced) this.#placed.set(history.attributes["id"] ?? "", new Set());
     }
   }
 
+  /** Whether the instance is placed on the node, or the configuration allows it there. */
   covers(instance: string): boolean {
     return this.#placed.has(instance) || resourcesAllowedOn(this.#deps.cib(), this.#node).has(baseId(instance));
   }
@@ -69,7 +75,8 @@ export class Entitlements {
     const { call, operation } = message;
     const { id } = call.resource;
     const isProbe = call.verb === "monitor" && call.intervalMs === 0 && call.isPartOfStart !== true;
-    // The monitor that verifies a stop looks like a probe.
+    // Remember the last stop until another call follows. A probe does not count, because the monitor that verifies a
+    // stop looks like a probe.
     if (operation?.action === "stop") this.#stops.set(id, operation.transitionKey);
     else if (!isProbe) this.#stops.delete(id);
 
@@ -89,15 +96,18 @@ export class Entitlements {
   }
 
   /**
-   * Without a start record, a probe that lacks a secret ends with "not installed", which counts as stopped. It would
-   * also keep the resource off the node after its ban is lifted.
+   * The outcome to record for a call. Without a start record, a probe that lacks a secret ends with "not installed".
+   * That is recorded as "stopped": the error would keep the resource off the node even after its ban is lifted.
    */
   outcomeOf(callId: number, outcome: AgentOutcome): AgentOutcome {
     const isBlind = this.#blindProbes.delete(callId) && outcome.outcome === "error" && outcome.code === "not-installed";
     return isBlind ? { outcome: "state", state: "stopped" } : outcome;
   }
 
-  /** The result of an operation is committed. After a failed stop, the node is fenced or the resource is blocked. */
+  /**
+   * Call when the result of an operation is committed. After a stop, the instance no longer counts as placed. That
+   * holds for a failed stop too: the node is then fenced, or the resource is blocked.
+   */
   noted(instance: string, transitionKey: string): void {
     if (this.#stops.get(instance) !== transitionKey) return;
     this.#stops.delete(instance);

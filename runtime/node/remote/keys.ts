@@ -19,7 +19,10 @@ import type { SecretReplica } from "../secrets/replica.ts";
 export type KeyChange = "created" | "replaced" | "revoked";
 type KeyListener = (node: string, change: KeyChange) => void;
 
-/** Edits for a change. It may throw to refuse the change, and is called again if the configuration has changed. */
+/**
+ * Returns further edits to commit in the same change. It may throw to refuse the change, and is called again if the
+ * configuration has changed.
+ */
 type Alongside = (cib: Element) => readonly CibEdit[];
 
 export interface RemoteKeysDeps {
@@ -81,7 +84,10 @@ export class RemoteKeys {
     ]);
   }
 
-  /** Only for a node that is known to run nothing (model/records/remote-access.ts). @throws SystoleError as `commit` */
+  /**
+   * Deletes the key. Only for a node that is known to run nothing (model/records/remote-access.ts).
+   * @throws SystoleError as `commit`
+   */
   revoke(node: string, who: string, alongside: Alongside = () => []): Promise<void> {
     return this.commit(who, `The key of the remote node ${node} is revoked.`, (cib) => [
       ...alongside(cib),
@@ -89,7 +95,10 @@ export class RemoteKeys {
     ]);
   }
 
-  /** A change that is ordered with those of the keys. @throws SystoleError as `SecretOperations.commit` */
+  /**
+   * Commits edits in the same queue as the changes of keys.
+   * @throws SystoleError as `SecretOperations.commit`
+   */
   async commit(who: string, why: string, edits: Alongside): Promise<void> {
     await this.#deps.operations.commit(who, why, async (cib) => edits(cib));
   }

@@ -17,7 +17,7 @@ import {
 } from "../../protocol/remote/methods.ts";
 import { MessageStream } from "./message-stream.ts";
 
-/** Of one peer. The daemon queues its requests to stay below it. */
+/** The most requests of one peer that are served at once. The daemon queues its requests to stay below this. */
 export const MAX_REQUESTS_IN_FLIGHT = 64;
 
 /** A handler's error is sent to the peer. */
@@ -30,7 +30,7 @@ export class UnansweredError extends Error {}
 
 export interface LinkOptions<Incoming> {
   readonly codec: Pick<Codec<Incoming | RequestMessage>, "decode">;
-  /** Asked for each request. */
+  /** Called for each request, so the handlers may change while the link is open. */
   readonly handlers: () => LinkHandlers;
   readonly onMessage: (message: Incoming) => void;
   /** Called once, and never from within a method of the link. */

@@ -28,7 +28,7 @@ interface Connection {
   link?: Link<FromDaemon, FromOwner>;
   session?: RemoteSession;
   checked?: CheckedNode;
-  /** Only then is the daemon served. */
+  /** The node machine has accepted the link (`link-attached`). Until then, the daemon's requests are refused. */
   isAttached: boolean;
 }
 
@@ -77,7 +77,9 @@ export class RemoteLinks {
     params: LinkParams<Method>,
     timeoutMs: number,
   ): Promise<LinkResult<Method> | undefined> {
-    const connection = [...this.#connections.values()].findLast((one) => one.isAttached && one.node === node);
+    const connection = [...this.#connections.values()].findLast(
+      (candidate) => candidate.isAttached && candidate.node === node,
+    );
     return await connection?.link?.request(method, params, timeoutMs);
   }
 
@@ -135,8 +137,8 @@ export class RemoteLinks {
   }
 
   /**
-   * A machine writes its new key before the cluster has it. So the owner can dial again at once, which disturbs no
-   * service.
+   * Ends the node's links when its key is replaced or revoked. The remote machine stores a new key before the cluster
+   * does, so the owner can dial again at once, and no service is disturbed.
    */
   #keyChanged(node: string, change: KeyChange): void {
     if (change === "created") return;

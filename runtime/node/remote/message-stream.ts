@@ -14,13 +14,15 @@ import {
   MAX_MESSAGE_BYTES,
 } from "../../protocol/remote/frames.ts";
 
-/** 256 KiB: 0.2 s at 10 Mbit/s. */
+/** The most fragments that may be unacknowledged. They hold 256 KiB, which take 0.2 s at 10 Mbit/s. */
 export const WINDOW_FRAGMENTS = 8;
 /** A peer that leaves this much unread is broken. */
 const MAX_BACKLOG_BYTES = 2 * MAX_MESSAGE_BYTES;
-/** A faster peer waits. Some hundred resources that start at once stay below it. */
+/**
+ * The rate at which this end reads; a faster peer has to wait. Some hundred resources that start at once stay below it.
+ */
 const RATE = { periodMs: 100, frames: 500, bytes: 4 * 1024 * 1024 } as const;
-/** For the last messages to arrive. */
+/** How long a closing stream waits for its last messages to be delivered. */
 const CLOSE_TIMEOUT_MS = 2_000;
 
 const EMPTY = new Uint8Array();

@@ -4,7 +4,10 @@ import { validateValue } from "../../kernel/cib/content.ts";
 import { reportAttribute } from "../../model/records/resource-report.ts";
 import { ATTRIBUTE_LIMITS } from "../../protocol/remote/methods.ts";
 
-/** In maintenance, a node would keep its resources and escape fencing. The others are the cluster's own records. */
+/**
+ * The attributes that a remote node may not set. With `maintenance`, it would keep its resources and escape fencing.
+ * The names `systole-*` are the cluster's own records.
+ */
 const RESERVED = /^(?:maintenance$|systole-)/i;
 
 export function isReservedAttribute(name: string): boolean {

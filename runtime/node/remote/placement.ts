@@ -56,30 +56,39 @@ function readPlacements(cib: Element): Placements {
   const nowEpochSeconds = Math.floor(epochMs() / 1_000);
   return {
     cluster: readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone }),
-    changing: new Set(constraintsOf(cib).flatMap((one) => (isChanging(one) ? [one.attributes["id"]] : []))),
+    changing: new Set(
+      constraintsOf(cib).flatMap((constraint) => (isChanging(constraint) ? [constraint.attributes["id"]] : [])),
+    ),
     byNode: new Map(),
   };
 }
 
 function allowedOn(cib: Element, { cluster, changing }: Placements, name: string): ReadonlySet<string> {
-  const bundles = configSection(cib, "resources")?.children.filter((one) => one.name === "bundle") ?? [];
+  const bundles = configSection(cib, "resources")?.children.filter((child) => child.name === "bundle") ?? [];
+  // A replica of a bundle runs only the resource of that bundle.
   const ownBundle = remoteNodes(cib).get(name)?.bundle;
   if (ownBundle !== undefined)
     return new Set(bundles.filter(({ attributes }) => attributes["id"] === ownBundle).flatMap(primitiveIds));
 
-  const node = cluster.nodes.find((one) => one.name === name);
+  const node = cluster.nodes.find((candidate) => candidate.name === name);
   if (node === undefined) return new Set();
 
   const isFixed = ({ origin }: Location) => !changing.has(origin.constraint);
+  // A ban counts only if it is permanent and applies to every role.
   const bans = cluster.locations.filter(
-    (one) => isFixed(one) && one.role === undefined && one.scores.get(node) === -INFINITY,
+    (location) => isFixed(location) && location.role === undefined && location.scores.get(node) === -INFINITY,
   );
   const banned = new Set(bans.flatMap(({ subject }) => subject.rows.flat()));
-  const invitations = cluster.locations.filter((one) => !isFixed(one) || (one.scores.get(node) ?? -1) >= 0);
+  // In an asymmetric cluster, a service needs a constraint that allows the node, or may come to allow it.
+  const invitations = cluster.locations.filter(
+    (location) => !isFixed(location) || (location.scores.get(node) ?? -1) >= 0,
+  );
   const invited = new Set(invitations.map(({ subject }) => subject.service));
+  // With `resource-discovery=exclusive`, a service is confined to the nodes that such constraints name.
   const exclusive = cluster.locations.filter(({ discovery, subject }) => discovery === "exclusive" && subject.whole);
   const confined = new Set(exclusive.filter(isFixed).map(({ subject }) => subject.service));
-  for (const one of exclusive) if (!isFixed(one) || one.scores.has(node)) confined.delete(one.subject.service);
+  for (const location of exclusive)
+    if (!isFixed(location) || location.scores.has(node)) confined.delete(location.subject.service);
   const bundled = new Set(bundles.flatMap(primitiveIds));
 
   const allowed = cluster.services

@@ -1,4 +1,5 @@
-// Remembers the latest writes of shared records by remote nodes, so that an answer survives the link that loses it.
+// Remembers the results of the latest writes of shared records by remote nodes. If a link breaks before the answer
+// arrives, the daemon repeats its request with the same token, and gets the first result instead of a second write.
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import { errorText } from "../../os/errors.ts";
@@ -20,7 +21,8 @@ export function writeOnce(
   const known = writes.get(key);
   if (known !== undefined) return known;
 
-  // The record may differ because another member has performed this very write.
+  // A repeated write that fails has an unknown outcome: the record may differ only because another member has performed
+  // the first attempt.
   const problem = `The shared record of ${resource} may not have been written. The link to ${node} broke meanwhile.`;
   const result = replace().then(
     ({ isReplaced }) => (isRepeated && !isReplaced ? { isReplaced, problem } : { isReplaced }),

@@ -1,7 +1,7 @@
 // Puts Systole's daemon into the containers of a bundle that has a resource inside.
 //
 // The scheduler gives a container the parameters that Pacemaker would, so that their digests agree. They are translated
-// only here, below the start records.
+// only here, just before the agent is called, so the start records keep the original values.
 
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -15,8 +15,8 @@ import type { AgentCall } from "../../services/calls.ts";
 import type { MachineSettings } from "../config/config.ts";
 
 /**
- * Paths in a container. The package's postinst finds the releases in use by their path, so that of the host is kept
- * below `host`.
+ * The paths inside a container. A file of the host appears below `host` with its full path, because the package's
+ * postinst finds the releases in use by their paths.
  */
 const INSIDE = { host: "/.systole/host", replica: "/.systole/replica", state: "/.systole/state" } as const;
 const PROGRAM_PARTS = ["dist", "node_modules", "package.json"];
@@ -26,13 +26,14 @@ const KEY_FILE = "remote.key";
 
 const KEY_MOUNT = ` -v ${PACEMAKER_KEY_FILE}:${PACEMAKER_KEY_FILE}`;
 /**
- * The cluster stops a container after its resource, or to fence it. In neither case may the daemon wait for anything.
+ * The options of a container that runs the daemon. It is stopped with SIGKILL: the cluster stops a container after its
+ * resource, or to fence it, and in neither case may the daemon wait for anything.
  */
 const DAEMON_OPTIONS = ["--entrypoint=/bin/sh", "--user=0", "--stop-signal=SIGKILL"];
 /** What `add-host=false` yields. Podman has no such option. */
 const HOSTS_ENTRY = / --hosts-entry=\S+/g;
 const PUBLISHED_PORT = / -p (\S+):(\d+):\d+/g;
-/** The agent hands its options to a shell. */
+/** A path that needs no quoting. The agent hands its options to a shell. */
 const PLAIN_PATH = /^[\w@+./-]+$/;
 
 export interface ReplicaAccess {
@@ -81,7 +82,10 @@ export async function containerParameters(
   };
 }
 
-/** A failure is no reason to restart the container. */
+/**
+ * Adds new replicas to the container's /etc/hosts. A failure is only a warning: it is no reason to restart the
+ * container.
+ */
 async function updateHosts(container: string, started: string, context: OcfContext): Promise<void> {
   try {
     const { addNewHosts } = await import("./replica-hosts.ts");
@@ -97,7 +101,10 @@ function programFile(): string {
   return releaseFile("dist/systole.mjs", "systole.mjs");
 }
 
-/** Node.js, the program and its dependencies. As a dependency of a project, the program has those beside it. */
+/**
+ * The paths to mount: Node.js, Systole and its dependencies. If Systole is installed in a project's node_modules, that
+ * whole directory is mounted, because the dependencies lie there too.
+ */
 async function installation(): Promise<string[]> {
   const root = resolve(programFile(), "../..");
   const packages = /^.*?\/node_modules(?=\/)/.exec(root)?.[0];
@@ -117,7 +124,10 @@ function mountOptions(shared: readonly string[], directory: string): string[] {
   ];
 }
 
-/** The replica judges plugins as strictly as its host. */
+/**
+ * Writes the daemon's configuration, key and start script. The replica gets its host's rules for the sandbox and for
+ * signatures.
+ */
 async function writeReplicaFiles(
   directory: string,
   { node, port, key }: ReplicaAccess,

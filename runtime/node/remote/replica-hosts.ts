@@ -4,7 +4,7 @@ import { appendFile, readFile, stat } from "node:fs/promises";
 import type { OcfContext } from "../../plugin-host/contracts.ts";
 
 const HOST_OPTION = / --add-host=([^\s:]+):(\S+)/g;
-/** The container can write the file. */
+/** The size is limited, because the container can write the file. */
 const MAX_FILE_BYTES = 1024 * 1024;
 
 /** `started`: the options with which the container was created. */
@@ -16,7 +16,7 @@ export async function addNewHosts(container: string, started: string, { configur
   const { code, stdout, stderr } = await run("podman", ["container", "inspect", "--format={{.HostsPath}}", container]);
   const file = stdout.trim();
   if (code !== 0) throw new Error(stderr.trim());
-  // The user's options provide the file.
+  // There is no path if the user's options provide the file.
   if (file === "") return;
   if ((await stat(file)).size > MAX_FILE_BYTES) throw new Error(`${file} is too large.`);
 

@@ -12,7 +12,10 @@ import { isConnected, remoteState } from "../../services/remote/node-state.ts";
 import type { RemoteKeys } from "./keys.ts";
 import type { ReplicaAccess } from "./replica-containers.ts";
 
-/** Outlasts a view change, so that none fails a start. It is half of the default timeout of a start. */
+/**
+ * How long the creation of a key is retried. This outlasts a view change, which therefore fails no start. It is half of
+ * the default timeout of a start.
+ */
 const KEY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 200;
 const AUTHOR = "the cluster";

@@ -1,4 +1,5 @@
-// Serves one daemon while this member owns its node, and checks all that it sends: a remote machine is not trusted.
+// Serves the daemon of one remote node while this member owns the node (holds its connection). It checks all that the
+// daemon sends, because a remote machine is not trusted.
 
 import { checkRecordValue } from "../../../sdk/grants/record-value.ts";
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
@@ -20,10 +21,13 @@ import { writeOnce } from "./record-writes.ts";
 import type { ReplicaContainersDeps } from "./replica-containers.ts";
 import { attributesOf, ViewPublisher } from "./view.ts";
 
-/** The daemon's own log has all of them. */
+/** How many of a daemon's events are recorded. The daemon's own log has all of them. */
 export const EVENT_LIMIT = { count: 30, periodMs: 60_000 } as const;
 
-/** Those of a plugin host. With any other, a remote node could forge the record of a fence or a failover. */
+/**
+ * The event codes that a daemon may use: those of a plugin host. With other codes, a remote node could forge the record
+ * of a fence or a failover.
+ */
 const PLUGIN_CODE = /^(?:plugins?-.*|permission-denied|not-sandboxed|secret-missing)$/;
 
 /** The remote node on whose behalf a tool runs. */
@@ -54,7 +58,7 @@ export class RemoteSession {
   readonly #send: (message: FromOwner) => void;
   readonly #entitlements: Entitlements;
   readonly #view: ViewPublisher;
-  /** Those of the CIB, with the node's writes since. */
+  /** The node's attributes: those in the CIB at the start of the session, with the node's writes since. */
   readonly #attributes: Map<string, string>;
   #events = { endMs: 0, count: 0 };
 
@@ -80,7 +84,8 @@ export class RemoteSession {
       return;
     }
 
-    // The machine may act on a change before its host has been told of it.
+    // Update the daemon's view first: the node machine may act on a change of the CIB before `changed` has been called
+    // for it.
     this.changed();
     this.#view.beforeCall(this.#deps.cib(), message.call.resource.id);
     this.#send(this.#entitlements.admit(message));
@@ -187,5 +192,5 @@ export class RemoteSession {
 
 function eventCode(code: string): EventCode {
   if (!PLUGIN_CODE.test(code)) return "plugin-report";
-  return isErrorCode(code) ? code : (EVENT_CODES.find((one) => one === code) ?? "plugin-report");
+  return isErrorCode(code) ? code : (EVENT_CODES.find((known) => known === code) ?? "plugin-report");
 }

@@ -10,7 +10,7 @@ import { systemCode } from "../../os/errors.ts";
 const REFRESH_MS = 1_000;
 const LOOPBACK = "127.0.0.1";
 
-/** Without an address, on all. Resolves with a function that stops listening. */
+/** Listens on an address, or on all addresses if it is undefined. Resolves with a function that stops listening. */
 type Listen = (address: string | undefined) => Promise<() => void>;
 
 export class SharedPort {
@@ -35,7 +35,8 @@ export class SharedPort {
     } catch (error) {
       if (address !== undefined || systemCode(error) !== "EADDRINUSE") throw error;
 
-      // A replica may have outlasted the previous daemon. Another daemon would have the loopback address too.
+      // A replica that has outlasted the previous daemon may hold the port. If a second daemon holds it instead, the
+      // loopback address is taken too, and this fails.
       await this.#add(LOOPBACK);
       await this.#listenOnEach();
     }
@@ -66,10 +67,11 @@ export class SharedPort {
 
   async #refresh(): Promise<void> {
     const wanted = this.#addresses().filter((address) => !this.#vacated.has(address));
-    // An interface without a carrier is not listed, but must answer as soon as it is back.
+    // Close only the listener on all addresses, and the vacated addresses. An interface without a carrier is missing
+    // from `wanted`, but must answer as soon as it is back.
     this.#remove([undefined, ...this.#vacated]);
 
-    // An address may be a replica's, or still tentative.
+    // Ignore a failure: the address may belong to a replica, or still be tentative.
     for (const address of wanted) if (!this.#closers.has(address)) await this.#add(address).catch(() => undefined);
   }
 
@@ -85,7 +87,7 @@ export class SharedPort {
   }
 }
 
-/** Without link-local ones, of which each start of a container brings another. */
+/** The machine's addresses, except link-local addresses: each start of a container adds another of those. */
 function localAddresses(): string[] {
   const entries = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   return entries.filter(({ scopeid }) => !scopeid).map(({ address }) => address);

@@ -16,7 +16,9 @@ export const PROTOCOL = "systole-remote/1";
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** One for each member of the largest cluster. */
 export const MAX_CONNECTIONS = 64;
-/** Ends the connections of members that are gone. The owner's is watched by pings. */
+/**
+ * TCP keepalive, which ends the connections of members that are gone. Pings watch the connection of the node's owner.
+ */
 const KEEPALIVE_MS = 30_000;
 
 const CONTEXT: SecureContextOptions = {
@@ -31,7 +33,7 @@ export const OTHER_KEY = "the daemon has another key";
 const OTHER_SERVER =
   "the server is not the Systole daemon of this node. If it is pacemaker-remoted, replace it with systole-remote; otherwise compare the node and cluster in its configuration";
 
-/** By the code of the error. */
+/** The reason to show for a failed connection, by the code of the error. */
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^ECONNREFUSED$/, "connection refused"],
   [/^(ENOTFOUND|EAI_AGAIN)$/, "the name of the server cannot be resolved"],
@@ -41,7 +43,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^(ERR_SSL_|ECONNRESET$)/, OTHER_SERVER],
 ];
 
-/** It is sent in the clear, and its length is limited. */
+/** The name of the pre-shared key. It is a hash, because TLS sends it in the clear and limits its length. */
 export function pskIdentity(cluster: string, node: string): string {
   return createHash("sha256").update(`${cluster}\0${node}`).digest("hex");
 }

@@ -1,5 +1,5 @@
-// Keeps a daemon's view of the cluster current: its plugins and its own attributes. It asks for everything else when a
-// plugin reads it, so most changes of the CIB cause no traffic.
+// Sends a remote node's daemon its plugins and its own attributes whenever they change. The daemon asks for everything
+// else when a plugin reads it, so most changes of the CIB cause no traffic.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -14,7 +14,10 @@ import { remoteState } from "../../services/remote/node-state.ts";
 
 const knownPlugins = new WeakMap<Element, ViewMessage>();
 
-/** The same for all remote nodes. They run no fence device, alert sink or arbiter. */
+/**
+ * The plugins to send, which are the same for all remote nodes. They are only resource agents: a remote node runs no
+ * fence device, alert sink or arbiter.
+ */
 function pluginsOf(cib: Element, configuration: Element): ViewMessage {
   const isAgent = ({ kind }: { readonly kind: string }) => kind === "resource-agent";
   const plugins = knownPlugins.get(configuration) ?? {

@@ -29,7 +29,10 @@ export function serveEvents(rpc: PeerRpc, find: EventSearch): void {
   });
 }
 
-/** In the released format, a list travels in `resource`. Ids have no spaces. It has no `plugin`. */
+/**
+ * Converts an event to the format that peers expect, which has neither `resources` nor `plugin`. The list is joined
+ * into `resource` with spaces, which no id contains.
+ */
 function packed({ resources, plugin: _, ...event }: ClusterEvent): ClusterEvent {
   return resources === undefined ? event : { ...event, resource: resources.join(" ") };
 }
@@ -48,7 +51,7 @@ export function mergeEvents(histories: ReadonlyMap<string, readonly ClusterEvent
   const merged: RecordedEvent[] = [];
   for (const { by, event } of all.sort((one, other) => one.event.epochMs - other.event.epochMs)) {
     const key = `${event.code} ${event.node} ${event.text}`;
-    // Only coordinators record a recovery, so two such records are two sides of a partition.
+    // Recoveries are never merged. Only coordinators record them, so two records come from two sides of a partition.
     const same = event.kind === "recovery" ? undefined : latest.get(key);
     // What one node recorded twice has happened twice.
     if (same !== undefined && event.epochMs - same.epochMs <= DUPLICATE_WINDOW_MS && !same.recordedBy.includes(by)) {

@@ -43,7 +43,7 @@ export function serveObservations(rpc: PeerRpc, { machine, powers, monitor, pref
 
 export interface MemberObservation {
   readonly observation: Observation;
-  /** Its latest readings. */
+  /** The member's latest power readings. */
   readonly powers: PowerView;
 }
 

@@ -33,7 +33,7 @@ export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcRe
   const untilMs = performance.now() + (query.waitMs ?? 0);
   for (;;) {
     const outputs = await readOutputs(query, deps);
-    const hasNews = outputs.some((one) => "lines" in one && (one.lines.length > 0 || one.skippedBytes > 0));
+    const hasNews = outputs.some((output) => "lines" in output && (output.lines.length > 0 || output.skippedBytes > 0));
     if (hasNews || performance.now() + POLL_MS > untilMs) return { outputs };
     await sleep(POLL_MS, undefined, { ref: false });
   }
@@ -60,7 +60,8 @@ async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, r
     const agentPage = `${instance}${AGENT_PAGE_SUFFIX}`.slice(-CIB_LIMITS.idCharacters);
     const [page, ofAgent] = await Promise.all([
       output.read(instance, request),
-      // Until its first start, a follower has read these lines as the instance's.
+      // The agent's lines get a page of their own once the service writes to a log file. Before the first start they
+      // were on the instance's page, so a client that follows the output continues from that cursor.
       output.readAgentLines(instance, { ...request, cursor: cursorOf(agentPage) ?? request.cursor }),
     ]);
     return [...(page ? [{ instance, ...page }] : []), ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : [])];

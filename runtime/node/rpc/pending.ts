@@ -7,7 +7,10 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
-/** Read the CIB afterwards, so that it has all other results. */
+/**
+ * Read the CIB after this call, so that it has the results of the operations that are not listed. `complete` is false
+ * if a member is silent, or has a newer CIB than this node.
+ */
 export async function collectPending(host: {
   readonly rpc: Pick<PeerRpc, "call">;
   readonly standing: QuorumState | undefined;
@@ -16,7 +19,9 @@ export async function collectPending(host: {
   const members = host.standing?.view.members ?? [];
   const all = await Promise.all(members.map(({ id }) => host.rpc.call(id, "pending", {})));
   return {
-    resources: [...new Set(all.flatMap((one) => one?.resources ?? []))],
-    complete: all.every((one) => one !== undefined && compareVersions(one.version, versionOf(host.cib)) <= 0),
+    resources: [...new Set(all.flatMap((response) => response?.resources ?? []))],
+    complete: all.every(
+      (response) => response !== undefined && compareVersions(response.version, versionOf(host.cib)) <= 0,
+    ),
   };
 }

@@ -1,4 +1,5 @@
-// Serves the checks of a drill. They reach only the virtual IPs of the configuration.
+// Serves the checks of `systole drill`, which test from a member whether a service answers. A check can reach only the
+// virtual IPs of the configuration.
 
 import { isIP } from "node:net";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -37,14 +38,17 @@ export async function checkFromHere(cib: Element, { checks, listenersAt }: RpcPa
   };
 }
 
-/** A port whose process is not found in time has an empty program. */
+/**
+ * The TCP ports that listen at the address, with their programs. `program` is empty if the process is not found in
+ * time.
+ */
 async function listenersOf(address: string): Promise<PortListener[]> {
   const ports = (await portsAt(address)).slice(0, MAX_LISTENERS);
   const sockets = new Set(ports.map(({ socket }) => socket));
   const owners = new Map<string, number>();
   const endMs = nowMs() + CHECK_TIMEOUT_MS;
 
-  // The service manager holds the sockets of other programs, so it comes last.
+  // Highest pid first, so that the service manager comes last: it also holds the sockets of other programs.
   for (const pid of allPids().reverse()) {
     if (sockets.size === 0 || nowMs() > endMs) break;
     for (const { link } of await openFilesOf(pid)) if (sockets.delete(link)) owners.set(link, pid);

@@ -9,7 +9,7 @@ import { resultWithin } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
 import { type Answer, CHECK_TIMEOUT_MS, type ServiceCheck } from "../../protocol/peer/service-check.ts";
 
-/** It appears in the service's log. */
+/** The user name or user agent of a check. It appears in the service's log. */
 const CLIENT = "systole-drill";
 
 const READY: Answer = { state: "serving", text: "ready for clients" };
@@ -47,7 +47,7 @@ export async function requestAnswer(check: ServiceCheck): Promise<Answer> {
   }
 }
 
-/** A certificate need not be trusted, but its verdict is part of the answer. */
+/** An untrusted certificate does not fail the check, but the answer says why it is not trusted. */
 async function askHttp(socket: Socket, { host, path }: ServiceCheck): Promise<Answer> {
   const options = { createConnection: () => socket, path, headers: { host, "user-agent": CLIENT } };
   const { statusCode = 0, headers } = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -59,7 +59,10 @@ async function askHttp(socket: Socket, { host, path }: ServiceCheck): Promise<An
   return { state: statusCode < 500 ? "serving" : "failing", text: `HTTP ${statusCode}${empty}${distrust}` };
 }
 
-/** Servers write each of these short replies at once. The result is empty if the connection was closed. */
+/**
+ * Sends a message, and resolves with the first chunk of the reply: servers write these short replies in one piece. The
+ * result is empty if the connection was closed.
+ */
 function exchange(socket: Socket, message: Buffer | string): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     socket.once("data", resolve).once("error", reject);
@@ -91,7 +94,10 @@ const MYSQL = { greeting: 10, authSwitch: 0xfe, error: 0xff, hostNotAllowed: 113
 /** LONG_PASSWORD, PROTOCOL_41, SECURE_CONNECTION and PLUGIN_AUTH. */
 const MYSQL_CAPABILITIES = 0x8_8201;
 
-/** Completes a login, which fails: the server blocks a host after `max_connect_errors` aborted handshakes. */
+/**
+ * Completes a login, although it will be refused: the server blocks a host after `max_connect_errors` aborted
+ * handshakes.
+ */
 async function askMysql(socket: Socket): Promise<Answer> {
   const greeting = await exchange(socket, "");
   if (greeting[4] === MYSQL.error) {

@@ -1,4 +1,5 @@
-// Surveys and checks resources that are not configured yet, on the members, for the warnings of a command.
+// Asks the members about resources that are not configured yet, so that a command can warn before it creates them. A
+// survey tells where a resource's data lies on a node, and a preflight check whether the resource could start there.
 
 import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { nodeName } from "../../model/values/wording.ts";
@@ -10,7 +11,10 @@ import { SURVEY_TIMEOUT_MS } from "../../protocol/peer/readiness.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { NodeHost } from "../node-host.ts";
 
-/** One at a time, so that at most one call is left hanging. What is late is left to the assessment. */
+/**
+ * Runs the surveys one at a time, so that at most one call is left hanging. Those that miss the deadline are omitted,
+ * and left to the readiness assessment.
+ */
 export async function surveyHere(plugins: Pick<PluginHost, "survey">, calls: readonly SurveyCall[]) {
   const endMs = nowMs() + SURVEY_TIMEOUT_MS;
   const surveys = [];
@@ -21,7 +25,10 @@ export async function surveyHere(plugins: Pick<PluginHost, "survey">, calls: rea
   return { surveys };
 }
 
-/** Most resources have no data, and then no peer has to start their agents. */
+/**
+ * Surveys on this node first, and asks the peers only if that has a result. Most resources have no data, and then no
+ * peer has to start their agents.
+ */
 export async function collectSurveys(
   { rpc, standing }: NodeHost,
   { nodes }: NodeConfig,

@@ -22,7 +22,7 @@ const checkFile = Compile(
     format: Type.Literal(FORMAT),
     version: Type.Literal(VERSION),
     secret: secretSchema,
-    /** A damaged value would spread to every node that fetches it. */
+    /** Detects a damaged value, which would otherwise spread to every node that fetches it. */
     sha256: Type.String(),
   }),
 );
@@ -49,7 +49,10 @@ export function secretFileContent(secret: Secret): object {
   return { format: FORMAT, version: VERSION, secret, sha256: checksum(secret) };
 }
 
-/** The store's own messages say that the node stops. */
+/**
+ * The system's code for a failure. The message of the store's error would say that the node stops, which is not true
+ * here.
+ */
 function causeOf(error: unknown): string {
   return (error instanceof Error && systemCode(error.cause)) || errorText(error);
 }
@@ -160,7 +163,7 @@ export class SecretFiles {
     }
   }
 
-  /** Once, because a failed change is retried. */
+  /** Gives each warning only once, because a failed change is retried. */
   #warn(text: string): void {
     if (!this.#warnings.has(text)) this.#options.warn(text);
     this.#warnings.add(text);

@@ -25,7 +25,7 @@ import type { Secret } from "../../protocol/peer/secrets.ts";
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
 import { configurationVersion } from "./replica.ts";
 
-/** Every other change of the configuration makes an attempt stale. */
+/** A commit is tried this often, because any concurrent change of the configuration makes an attempt stale. */
 const MAX_ATTEMPTS = 20;
 const PAUSE_MS_PER_ATTEMPT = 20;
 
@@ -39,7 +39,7 @@ export interface OperationsDeps {
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }
 
-/** Undefined for a node that is absent or silent. */
+/** Which secrets a node has in a current or an outdated revision. Undefined for a node that is absent or silent. */
 type Holdings = RpcResult<"holdings"> | undefined;
 type NodeHoldings = readonly { readonly node: string; readonly holdings: Holdings }[];
 
@@ -107,7 +107,10 @@ export class SecretOperations {
     return { secrets, hasQuorum: standing?.primary === true };
   }
 
-  /** Stages the value, and returns the edit that makes it current. Only for the `prepare` of a `commit`. */
+  /**
+   * Writes the value to the disk of every member, and returns the edit that makes it current. Call only from the
+   * `prepare` of a `commit`.
+   */
   async store(cib: Element, name: string, value: string): Promise<CibEdit> {
     const records = storedRecords(cib);
     if (records.size >= MAX_SECRETS && !records.has(name)) {
@@ -121,7 +124,8 @@ export class SecretOperations {
   }
 
   /**
-   * The edits apply to exactly the configuration that `prepare` has seen.
+   * Commits the edits that `prepare` returns. They apply to exactly the configuration that it has seen: if that has
+   * changed, `prepare` is called again.
    * @throws SystoleError `no-coordinator`, `no-quorum`, `stale`, `unknown`
    */
   commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {

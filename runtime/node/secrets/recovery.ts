@@ -28,7 +28,10 @@ export interface RecoveryDeps {
   readonly timers: Pick<Timers, "after">;
 }
 
-/** A missing secret gives "not installed". A fence device has only one kind of failure. */
+/**
+ * Whether a resource's history has a failure that a missing secret can cause. For a resource agent that is "not
+ * installed". A fence device has only one kind of failure.
+ */
 function mayLackSecret(history: Element): boolean {
   const isDevice = history.attributes["class"] === "stonith";
   return entriesOf(history).some((entry) =>

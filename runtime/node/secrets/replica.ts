@@ -1,5 +1,5 @@
 // Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions,
-// and erases the dead ones. docs/internals/replicated-state.md has the protocol.
+// and erases those that were replaced or deleted. docs/internals/replicated-state.md has the protocol.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -28,7 +28,10 @@ import { SECRETS_PER_RESPONSE, type Secret } from "../../protocol/peer/secrets.t
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
 import type { SecretFiles } from "./files.ts";
 
-/** While a value is missing, is not on the disk, or waits for the stop of a service. */
+/**
+ * The interval of synchronization while a value is missing, is not on the disk, or cannot be erased before a service
+ * stops.
+ */
 const RETRY_MS = 2_000;
 /** A member learns of a commit within milliseconds of the node that asks. */
 const CATCH_UP_TIMEOUT_MS = 2_000;
@@ -50,7 +53,7 @@ export interface ReplicaDeps {
   readonly onArrival: () => void;
 }
 
-/** Changes of the status do not count. */
+/** The version of the CIB without the counter of status changes. */
 export function configurationVersion(cib: Element): CibVersion {
   return { ...versionOf(cib), numUpdates: 0 };
 }
@@ -159,7 +162,10 @@ export class SecretReplica {
     return `${secretReference(name)} ${state}.`;
   }
 
-  /** An outdated value is better than none in two cases: to stop what may be running, and to fence. */
+  /**
+   * The latest outdated value that this node has, if `owner` may use it. That is better than none in two cases: to stop
+   * what may be running, and to fence.
+   */
   #former(name: string, owner: string): string | undefined {
     const { host, files } = this.#deps;
     const devices = fenceDevicesOf(configurationAt(host.cib, lastWritten(host.cib)));
@@ -213,8 +219,8 @@ export class SecretReplica {
   }
 
   /**
-   * Resolves when all have arrived, or every member has been asked. So a member that is dying delays nothing that
-   * another one has.
+   * Fetches the missing revisions from all members at once. Resolves when all have arrived, or every member has been
+   * asked. So a dying member does not delay a value that another member has.
    */
   #fetch(revisions: readonly string[]): Promise<void> {
     const { host, files } = this.#deps;
@@ -242,10 +248,12 @@ export class SecretReplica {
     }
   }
 
-  /** Resolves with false if some have to wait. */
+  /**
+   * Erases the revisions that are not current and can no longer become so. Resolves with false if some have to wait.
+   */
   async #eraseDead(): Promise<boolean> {
     const { host, files } = this.#deps;
-    // Elsewhere, the end of the log may still be discarded.
+    // Erase only in an established primary view. Outside it, the latest changes may still be discarded.
     if (this.#isClosed || host.standing?.primary !== true || !host.standing.established) return true;
 
     const records = storedRecords(host.cib);
@@ -255,8 +263,10 @@ export class SecretReplica {
     );
     if (dead.length === 0) return true;
 
+    // Keep the revisions that a start record or a running call needs.
     const pinned = this.#deps.plugins.neededSecrets();
     const unpinned = dead.filter(({ revision }) => !pinned.has(revision));
+    // A replaced value stays until its successor is on the disk, and a deleted value while a service may run with it.
     const unneeded = unpinned.filter(({ name }) =>
       records.has(name) ? this.#isStored(name) : this.#startedWith(name).length === 0,
     );

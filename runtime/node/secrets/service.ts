@@ -1,4 +1,5 @@
-// Connects the replica of the cluster's secrets, and the recovery of what has missed one, to the node's host.
+// Connects the handling of the cluster's secrets to the node's host: this node's copy of the values (replica.ts), the
+// keys of remote nodes, and the cleanup of resources that have failed for lack of a secret (recovery.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";
@@ -16,7 +17,7 @@ import { type OperationsDeps, SecretOperations } from "./operations.ts";
 import { type RecoveryDeps, SecretRecovery } from "./recovery.ts";
 import { type ReplicaDeps, SecretReplica } from "./replica.ts";
 
-/** Each value is redacted from then on. */
+/** Loads the secrets that this node has stored. Each value is redacted from then on. */
 export async function loadSecretFiles(config: NodeConfig, log: Log, known: KnownSecrets): Promise<SecretFiles> {
   const files = new SecretFiles({
     stateDirectory: config.stateDirectory,
@@ -40,8 +41,9 @@ export interface SecretService {
 }
 
 /**
- * Acts at the change and not at the next call, because a rotation may come first: a service in maintenance gets no
- * calls.
+ * Returns a listener that tells the plugin host when a parameter's value may have moved into a secret. It acts at the
+ * change, and not at the resource's next call: a service in maintenance gets no calls, and the secret may be rotated
+ * first.
  */
 function moveFollower({ host, plugins }: SecretServiceDeps): () => void {
   let seen: Element | undefined;

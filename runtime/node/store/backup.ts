@@ -33,7 +33,7 @@ export interface Restored {
   readonly kept: readonly string[];
 }
 
-/** Run in reverse order after a failure. */
+/** The steps that undo a restore. They run in reverse order after a failure. */
 type Rollback = (() => Promise<void>)[];
 
 /**

@@ -39,7 +39,7 @@ export type FileHeader = Type.Static<typeof headerSchema>;
 /** The base of a log: a snapshot, an empty store, or a damaged one. */
 export type LogBase = FileHeader["base"];
 
-/** The large validators are needed while a store is read, and may be collected afterwards. */
+/** Caches a value until the garbage collector takes it. The large validators are needed only while a store is read. */
 function weaklyKept<Value extends object>(make: () => Value): () => Value {
   let kept: WeakRef<Value> | undefined;
   return () => {
@@ -61,8 +61,8 @@ export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[])
 }
 
 /**
- * The versions have one format. The second only keeps 0.1.0 from starting with ACLs, which it would not enforce, or
- * with remote nodes, whose services it would misplace.
+ * The version to write for this document. Versions 1 and 2 have the same format. Version 2 only keeps release 0.1.0
+ * from starting with ACLs, which it would not enforce, or with remote nodes, whose services it would misplace.
  */
 export function storeVersionOf(document: Element): number {
   const properties = configSection(document, "crm_config");

@@ -102,7 +102,8 @@ async function recoverWithoutSnapshot(
     else if (header !== undefined) {
       return replay(directory, files, generation, emptyLog(header.base === "damaged"), header.base);
     } else if (logs.length === 1 && frames.length === 0 && generation === 1) {
-      // Torn during creation, or damaged. Having no vote is right in both cases.
+      // The first log was torn during its creation, or is damaged. An empty store has no vote, which is right in both
+      // cases.
       return { log: emptyLog(false), generation, base: "empty", tail: undefined, frames, damage: undefined };
     }
   }

@@ -174,7 +174,10 @@ class DirectoryStore implements Store {
     else await this.#append(encode(records));
   }
 
-  /** Durable before the replacement is. Only the operator deletes the file. */
+  /**
+   * If the replacement discards changes, saves the present document to a file first. Only the operator deletes that
+   * file.
+   */
   async #keepDiscarded(replacement: LogSnapshot): Promise<void> {
     const { document } = this.#log;
     const name = discardedBy(replacement, this.#log, isUnfenced(document))?.file;

@@ -22,7 +22,7 @@ const FILE = "tickets.json";
 // An open object: a later release may add members.
 const fileSchema = Type.Object({
   cluster: Type.String(),
-  /** Empty where it is not known. */
+  /** The id of the boot in which the file was written; empty where it is not known. */
   boot: Type.String(),
   /** The time since the boot from which the leases count. Unlike the monotonic clock, it includes a suspend. */
   uptimeMs: Type.Number(),

@@ -1,7 +1,7 @@
 // Removes virtual IPs that appear on one node while another runs them, and has their holder announce them again.
 //
-// The scheduler is not involved: it would restart the holder and its dependents, or even keep the wrong copy, and a
-// failed stop would get the standby fenced.
+// The holder is the node on which the cluster runs the resource. The scheduler is not involved: it would restart the
+// holder and its dependents, or even keep the wrong copy, and a failed stop would get the standby fenced.
 
 import { backoff } from "../../kernel/backoff.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -31,8 +31,12 @@ export interface GuardDeps {
   readonly timers: Pick<Timers, "after" | "nowMs">;
 }
 
+/** An address that was seen on an interface of the node. */
 interface Sighting extends InterfaceAddress {
-  /** It has appeared while it was a virtual IP. Any other may be the node's own, and be configured by mistake. */
+  /**
+   * The address has appeared while it was configured as a virtual IP. Any other address may be the node's own, which
+   * was configured as a virtual IP by mistake, and is never removed.
+   */
   readonly isFloating: boolean;
 }
 
@@ -44,7 +48,7 @@ interface Stray {
 
 /** The recent history of one resource's stray addresses. */
 interface Episode {
-  /** As it was seen when the delay began. */
+  /** The stray address that waits for `dueMs`, as it was seen when the delay began. */
   pending: Stray | undefined;
   dueMs: number;
   attempts: number;
@@ -57,7 +61,7 @@ export class StrayGuard {
   readonly #deps: GuardDeps;
   readonly #episodes = new Map<string, Episode>();
   #sightings: readonly Sighting[] | undefined;
-  /** The node's own addresses on interfaces without a carrier. They return with it, and are not new then. */
+  /** The node's own addresses on interfaces without a carrier. When the carrier returns, they must not count as new. */
   #hidden: readonly Sighting[] = [];
   #cancelTimer: (() => void) | undefined;
   #isBusy = false;
@@ -141,6 +145,7 @@ export class StrayGuard {
       if (episode.pending !== undefined) continue;
 
       episode.dueMs = nowMs + backoff(episode.attempts, CONFIRM_MS, MAX_DELAY_MS);
+      // An address that may not be removed is handled only once, for its warning.
       if (this.#obstacleTo(stray) === undefined || !episode.warnings.has(this.#warningOf(stray)))
         episode.pending = stray;
     }

@@ -57,8 +57,8 @@ export function resourceOf(
 }
 
 /**
- * The node that runs the resource, if `node` is known not to. Otherwise the address is being moved or probed, or is
- * the only one that clients have.
+ * The node that runs the resource, provided that it is known to be stopped on `node`. Undefined otherwise: the address
+ * on `node` may then be in a move or a probe, or be the only address that clients have.
  */
 export function rightfulHolder(resource: string, node: NodeName, cib: Element): NodeName | undefined {
   const history = historyOf(cib, node.id, resource);

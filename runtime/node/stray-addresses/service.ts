@@ -23,7 +23,7 @@ import type { NodeHost } from "../node-host.ts";
 import type { RemoteLinks } from "../remote/links.ts";
 import { CONFIRM_MS, StrayGuard } from "./guard.ts";
 
-/** While a link is broken, or its daemon is of a release that cannot list addresses. */
+/** The pause between polls of a remote node while its link is broken, or its daemon is too old to list addresses. */
 const RETRY_MS = 2_000;
 /** Bounds the cost of a remote node whose addresses keep changing. Well below CONFIRM_MS. */
 const POLL_PAUSE_MS = 50;

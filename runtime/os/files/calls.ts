@@ -1,5 +1,5 @@
-// The file system calls that are made for resources, in the node or in its file helper. Arguments and results are plain
-// data, and the first argument is a path.
+// The file system calls that are made for resources, in the node or in its file helper (a process that makes the calls
+// that may hang). Arguments and results are plain data, and the first argument is a path.
 
 import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
@@ -14,7 +14,7 @@ export interface FileFacts {
   /** Device and inode. */
   readonly identity: string;
   readonly size: number;
-  /** Without the type. */
+  /** The permission bits, without the file type. */
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
@@ -27,7 +27,7 @@ export interface Creation {
   readonly owner?: Pick<FileFacts, "uid" | "gid">;
 }
 
-/** Without bytes unless it is a regular file. */
+/** A file's facts and first bytes. `bytes` is empty unless it is a regular file. */
 interface Content {
   readonly facts: FileFacts;
   readonly bytes: Buffer;
@@ -35,7 +35,7 @@ interface Content {
 
 /** Follows no link and never blocks on a FIFO. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-/** Most files are smaller, and allocating the maximum takes longer than the read. */
+/** The initial size of a read buffer. Most files are smaller, and allocating the maximum takes longer than the read. */
 const FIRST_BYTES = 64 * 1024;
 const ENTRIES_AT_A_TIME = 128;
 const PRIVATE_MODE = 0o600;
@@ -151,7 +151,10 @@ async function list(path: string, maxEntries: number, isRaw = false): Promise<{ 
 
 const openFiles = new Map<number, fs.FileHandle>();
 
-/** `path`: the file's name in /proc. The same descriptor is another file in the next helper. */
+/**
+ * The open file with this descriptor. `path` is its name in /proc, whose pid shows whether this process has opened it:
+ * after a restart of the helper, the same descriptor is another file.
+ */
 function openedFile(path: string, descriptor: number): fs.FileHandle {
   const file = path === `/proc/${process.pid}/fd/${descriptor}` ? openFiles.get(descriptor) : undefined;
   if (file === undefined) throw Object.assign(new Error("the node's file helper has ended"), { code: "EIO" });

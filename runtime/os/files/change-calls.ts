@@ -1,5 +1,5 @@
-// The file helper's calls that change a service's files. Names below a directory are bytes, because they need not be
-// UTF-8.
+// The calls that change a service's files. They run in a file helper process (helper-main.ts). Names below a directory
+// are bytes, because they need not be UTF-8.
 
 import { randomUUID } from "node:crypto";
 import { constants, type Stats } from "node:fs";
@@ -13,12 +13,12 @@ const CREATE_FLAGS = constants.O_WRONLY | constants.O_CREAT | OPEN_FLAGS;
 const MODE_BITS = 0o7777;
 const SET_ID_BITS = 0o6000;
 const SET_GROUP_BIT = 0o2000;
-/** Of a directory until it is complete. */
+/** The mode of a new directory until it is complete. */
 const PRIVATE_MODE = 0o700;
-/** With chown(2), it changes nothing. */
+/** The id that makes chown(2) leave the owner or group as it is. */
 const SAME_ID = -1;
 
-/** For `catch`. */
+/** A handler for `catch` that ignores a missing file. */
 function ifMissing(error: unknown): undefined {
   if (errorName(error) === "ENOENT") return undefined;
   throw error;
@@ -45,7 +45,10 @@ async function overwrite(path: string, text: string): Promise<void> {
   }
 }
 
-/** The descriptor keeps a link that replaces the new directory from redirecting the change. */
+/**
+ * Sets the owner and mode through a descriptor, so that a link that replaces the new directory cannot redirect the
+ * change.
+ */
 async function createDirectory(path: string, mode: number, uid: number | undefined): Promise<void> {
   await fs.mkdir(path, PRIVATE_MODE);
   const directory = await fs.open(path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
@@ -53,7 +56,7 @@ async function createDirectory(path: string, mode: number, uid: number | undefin
     if (uid !== undefined) await directory.chown(uid, SAME_ID);
     await directory.chmod(mode | ((await directory.stat()).mode & SET_GROUP_BIT));
   } catch (error) {
-    // The next attempt would take it for complete.
+    // Remove the directory, or the next attempt would take it for complete.
     await succeeds(fs.rmdir(path));
     throw error;
   } finally {

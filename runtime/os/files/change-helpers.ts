@@ -1,5 +1,5 @@
-// Runs the system calls of `ctx.fs` that change files. Each has a file helper to itself, which is killed when the call is
-// given up. See docs/internals/hung-file-systems.md.
+// Runs the system calls with which plugins change files (`ctx.fs`). Each call has a file helper process to itself,
+// which is killed if the call times out or is aborted. See docs/internals/hung-file-systems.md.
 
 import type { Arguments } from "./calls.ts";
 import type { ChangeName } from "./change-calls.ts";
@@ -14,7 +14,7 @@ interface AbandonedChange {
   readonly ended: Promise<unknown>;
 }
 
-/** With the keys of their identities. Module state, because the processes belong to the whole node. */
+/** The idle helpers, each with its `helperKey`. Module state, because the processes belong to the whole node. */
 const idle = new Map<HelperProcess, string>();
 const abandoned = new Set<AbandonedChange>();
 /** The last change of each operation. */
@@ -24,10 +24,13 @@ function overlap(one: string, other: string): boolean {
   return `${one}/`.startsWith(`${other}/`) || `${other}/`.startsWith(`${one}/`);
 }
 
-/** An operation also waits for its own, so that it leaves at most one helper that cannot die. */
+/**
+ * The abandoned changes that a new change must wait for: those on overlapping paths, and those of the same operation.
+ * So an operation leaves at most one helper that cannot be killed.
+ */
 function obstacles({ signal }: Caller, paths: readonly string[]): Promise<unknown>[] {
   const isInTheWay = (change: AbandonedChange): boolean =>
-    change.operation === signal || change.paths.some((one) => paths.some((other) => overlap(one, other)));
+    change.operation === signal || change.paths.some((path) => paths.some((other) => overlap(path, other)));
   return [...abandoned].filter(isInTheWay).map(({ ended }) => ended);
 }
 
@@ -66,13 +69,15 @@ async function perform<Name extends ChangeName>(
     abandoned.add(change);
   });
 
-  // It may have been made, so it is not repeated.
+  // The helper has ended during the call. The change may have been made, so it is not repeated.
   if (outcome === ENDED) helperFailure(caller);
   idle.set(helper, key);
   if ("code" in outcome) throw systemError(outcome);
 }
 
-/** `paths`: those among the arguments. Rejects like `serviceCall`. */
+/**
+ * Makes a change after the operation's earlier changes. `paths`: the paths among `args`. Rejects like `serviceCall`.
+ */
 export function serviceChange<Name extends ChangeName>(
   caller: Caller,
   paths: readonly string[],

@@ -1,4 +1,6 @@
-// The file helper's program: makes a node's calls on foreign file systems, and hangs in its place. It decides nothing.
+// The program of the file helper: a process that makes a node's calls on file systems that may hang, so that the node
+// itself never blocks. It decides nothing.
+//
 // Arguments: the protocol, and either the node's pid, or FOR_SERVICES and optionally a user's name, uid and gid.
 
 import { readlinkSync } from "node:fs";
@@ -26,7 +28,7 @@ if (protocol !== PROTOCOL) process.exit(1);
 if (nodePid !== FOR_SERVICES) readlinkSync(`/proc/${nodePid}/fd/0`);
 process.title = "systole-files";
 
-// The user may be unable to read the installation.
+// Load the native calls before changing the user, who may be unable to read the installation.
 if (nodePid === FOR_SERVICES) loadNativeCalls();
 if (user !== undefined) {
   process.initgroups?.(user, Number(gid));

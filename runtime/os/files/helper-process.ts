@@ -1,4 +1,5 @@
-// The node's end of the file helper: starts it on demand, sends it calls, and ends it when it is idle.
+// The node's end of the file helper, the process that makes file system calls that may hang (helper-main.ts). Starts it
+// on demand, sends it calls, and ends it when it is idle.
 
 import { EventEmitter } from "node:events";
 import { nowMs } from "../clock.ts";
@@ -7,16 +8,16 @@ import { type Helper, startHelper } from "../processes/helpers.ts";
 import { type Arguments, type Call, type CallName, callHere, type Results } from "./calls.ts";
 import { type FileOutcome, type FileRequest, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
 
-/** Longer than the usual intervals of monitors. */
+/** An idle helper ends after this time, which is longer than the usual intervals of monitors. */
 const IDLE_MS = 90_000;
-/** After a failed start. The cause, such as an upgrade or a lack of memory, is unlikely to go away sooner. */
+/** The pause after a failed start. The cause, such as an upgrade or a lack of memory, is unlikely to go away sooner. */
 const RETRY_MS = 60_000;
 /** Enough for 15 file systems to hang at once. */
 const THREADS = 64;
 export const ENDED = { code: "EIO", message: "the node's file helper has ended" };
 
 export class HelperProcess {
-  /** False if it has ended before it could take a call. */
+  /** Resolves with true when the helper is ready, and with false if it ends before that. */
   readonly started: Promise<boolean>;
   hasEnded = false;
   readonly #helper: Helper<FileRequest>;
@@ -98,8 +99,8 @@ export function systemError({ code, message }: typeof ENDED): Error {
 }
 
 /**
- * `onProblem` learns that no helper can start. The node then makes the calls itself, one at a time. With `unref`, the
- * helper does not keep this thread alive.
+ * Returns a function that makes calls in a helper. If no helper can start, `onProblem` is told, and the node makes the
+ * calls itself, one at a time. With `unref`, the helper does not keep this thread alive.
  */
 export function openFileHelper(onProblem: (text: string) => void, { unref = false } = {}): Call {
   const oneAtATime = concurrencyLimit(1);
@@ -124,11 +125,11 @@ export function openFileHelper(onProblem: (text: string) => void, { unref = fals
   };
 
   return async (name, args) => {
-    // A file that the node has opened while no helper could start.
+    // The node closes a file itself if it has opened it, which it does while no helper can start.
     const [path] = args;
     if (name === "close" && path.startsWith(`/proc/${process.pid}/`))
       return await oneAtATime(() => callHere(name, args));
-    // The same descriptor is another file in the next helper.
+    // The helper that opened this file has ended. In the present helper, the same descriptor is another file.
     if (name === "close" && !path.startsWith(`/proc/${helper?.pid}/`)) throw systemError(ENDED);
     if (name !== "close" && helper?.hasEnded !== false && nowMs() >= retryAtMs) start();
 

@@ -4,9 +4,10 @@ import { serialize } from "node:v8";
 import type { Arguments, CallName, Results } from "./calls.ts";
 
 /**
- * An upgrade replaces the files under a running node, so a helper refuses a node with another value. Raise the number
- * with every change of the calls. Of Node.js, only the version of V8's serialisation counts: agents depend on the
- * helper, and must outlive an update.
+ * The version of the messages. A helper refuses a node with another value, because an upgrade replaces the files under
+ * a running node. Raise the number with every change of the calls. The second part is the version of V8's
+ * serialisation, and not that of Node.js: agents depend on the helper, and must keep working after an update of
+ * Node.js.
  */
 export const PROTOCOL = `6/${serialize(undefined).toString("hex")}`;
 

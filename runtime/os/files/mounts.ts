@@ -1,5 +1,6 @@
-// Tells the node's own file systems from foreign ones, without touching a foreign one. The node cannot run without its
-// own anyway; any other may hang.
+// Tells whether a path is on one of the node's own file systems or on a foreign one, without touching a foreign one.
+// Its own are those in memory, and those that it cannot run without, such as that of its state directory. Every other
+// file system is foreign, and may hang.
 //
 // Source: proc_pid_mountinfo(5), proc_pid_fdinfo(5), path_resolution(7).
 
@@ -17,14 +18,14 @@ const TABLE_AGE_MS = 10;
 const MAX_LINKS = 40;
 const DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(\/|$)/;
 /**
- * These block while their process hangs on a file system (processes/memory-files.ts). A plugin reaches them through an
- * open directory, too.
+ * The files in /proc that block while their process hangs on a file system (processes/memory-files.ts). The pattern
+ * also matches a path through an open directory, as a plugin may use.
  */
 const PROCESS_MEMORY = /^\/proc\/.+\/(environ|cmdline|mem|maps|smaps|smaps_rollup|numa_maps)$/;
 
 export type MountId = number;
 
-/** No real mount has this id. */
+/** The id under which those files count as a foreign mount. No real mount has it. */
 const PROCESS_MEMORY_ID: MountId = -1;
 
 export interface Mount {
@@ -36,7 +37,7 @@ export interface Mount {
   readonly point: string;
   readonly type: string;
   readonly source: string;
-  /** Of the mount, not of its file system: `ro`, `nodev`. */
+  /** The options of the mount, not of its file system, such as `ro` and `nodev`. */
   readonly options: readonly string[];
 }
 
@@ -110,7 +111,7 @@ export class Mounts {
   foreignMountOf(path: string, followsLink = true): MountId | undefined {
     this.#refresh();
 
-    // The name of an open file says nothing once its file system is detached.
+    // For an open descriptor, ask for its mount id: its path says nothing once its file system is detached.
     const [, pid, descriptor] = DESCRIPTOR.exec(path) ?? [];
     const held =
       pid === undefined ? undefined : /^mnt_id:\s*(\d+)/m.exec(procText(`${pid}/fdinfo/${descriptor}`) ?? "");

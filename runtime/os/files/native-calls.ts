@@ -175,7 +175,7 @@ export async function copyAttributes(from: Buffer, to: Buffer): Promise<void> {
 
   const [source, target, buffer] = [terminated(from), terminated(to), Buffer.alloc(ATTRIBUTE_BYTES)];
   const attempt = (start: (done: Done) => void) => completion(calls, start).catch(() => undefined);
-  // A new file inherits these from its directory.
+  // First remove the ACLs that the new file has inherited from its directory.
   for (const name of ["system.posix_acl_access", "system.posix_acl_default"])
     await attempt((done) => calls.removeAttribute(target, name, done));
 

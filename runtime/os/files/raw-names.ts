@@ -6,7 +6,7 @@ import { isUtf8 } from "node:buffer";
 const SURROGATE_BASE = 0xdc00;
 const SEQUENCE_LENGTHS = [1, 2, 3, 4];
 const RAW_BYTE = /([\udc80-\udcff])/u;
-/** Also a backslash that could be taken for the start of such an escape. */
+/** What `printableName` escapes. This includes a backslash that could be taken for the start of an escape. */
 const UNPRINTABLE = /[\p{Cc}\udc80-\udcff\ufffe\uffff]|\\(?=x([0189a-f][\da-f]|7f|5c))/gu;
 
 export function rawName(bytes: Buffer): string {

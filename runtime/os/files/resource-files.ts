@@ -1,5 +1,6 @@
-// The one way to a path that a resource names. Such a path may be on a file system that hangs, so a node makes only the
-// calls on its own file systems itself, and leaves the others to its file helper. See
+// All access to the paths that resources name goes through this module, because such a path may be on a file system
+// that hangs. The node itself makes only the calls on its own file systems, which it cannot run without (mounts.ts).
+// Calls on any other, foreign file system go to a separate process, the file helper. See
 // docs/internals/hung-file-systems.md.
 
 import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
@@ -10,10 +11,13 @@ import { type Arguments, type Call, type CallName, callHere, type FileFacts, fac
 import type { MountId, Mounts } from "./mounts.ts";
 import type { ServiceCallName } from "./service-calls.ts";
 
-/** Half of libuv's thread pool, which the store needs too: a file in /proc or /sys can block as well. */
+/**
+ * The most calls that the node makes itself at once. This is half of libuv's thread pool, which the store needs too: a
+ * file in /proc or /sys can block as well.
+ */
 const OWN_CALLS = 2;
 const CALLS_PER_MOUNT = 4;
-/** Calls wait as long as their file system hangs, and each monitor adds one. */
+/** The limit of one mount's queue. Calls wait as long as their file system hangs, and each monitor adds another. */
 const MAX_WAITING_CALLS = 1_000;
 /** These act on a symbolic link itself. */
 const ON_LINK: ReadonlySet<CallName> = new Set([
@@ -31,13 +35,16 @@ interface Isolation {
   readonly callHelper: Call;
 }
 
-/** Module state, because the threads that it protects are. */
+/** Module state, because the threads that it protects belong to the whole process. */
 let isolation: Isolation | undefined;
 const scratch = Buffer.alloc(64 * 1024);
 const ownTurn = concurrencyLimit(OWN_CALLS);
 const lanes = new KeyedQueues<MountId>(CALLS_PER_MOUNT);
 
-/** For a node. In other processes, every file system counts as their own. */
+/**
+ * Sends the calls on foreign file systems to the helper from now on. Only a node calls this; other processes make all
+ * calls themselves.
+ */
 export function isolateForeignFiles(wanted: Isolation): void {
   isolation = wanted;
 }
@@ -82,7 +89,7 @@ export async function fileCall<Name extends Exclude<CallName, "open" | "close" |
 ): Promise<Results[Name]> {
   const [path, target] = args;
   const paths = name === "rename" && typeof target === "string" ? [path, target] : [path];
-  const mounts = paths.map((one) => isolation?.mounts.foreignMountOf(one, !ON_LINK.has(name)));
+  const mounts = paths.map((named) => isolation?.mounts.foreignMountOf(named, !ON_LINK.has(name)));
   return await callOn(mounts[0] ?? mounts[1], name, args);
 }
 
@@ -95,7 +102,7 @@ export interface OpenFile {
   close(): Promise<void>;
 }
 
-/** A file that it creates is private. */
+/** Opens a file, in the helper if its path is foreign. A new file gets the mode 0600. */
 export async function openFile(name: string, flags: number, isRaw = false): Promise<OpenFile> {
   const mount = isolation?.mounts.foreignMountOf(name);
   const { pid, descriptor } = await callOn(mount, "open", [name, flags, isRaw]);
@@ -116,7 +123,10 @@ export async function firstFile(paths: readonly string[]): Promise<string | unde
   return undefined;
 }
 
-/** A failing file system says nothing about the existence of a file. */
+/**
+ * A handler for `catch`: an error means that the file is not visible. The errors of a failing file system are rethrown,
+ * because they say nothing about the file.
+ */
 function ifInvisible(error: unknown): undefined {
   if (["EIO", "EAGAIN"].includes(systemCode(error))) throw error;
   return undefined;

@@ -1,5 +1,5 @@
-// The file helper's calls for the system calls of `ctx.fs`. None leaves a file open, so the helper may be killed at any
-// time.
+// The calls behind the plugins' `ctx.fs` that change no file's content (for the others, see change-calls.ts). They run
+// in a file helper process. None leaves a file open, so the helper may be killed at any time.
 
 import { constants } from "node:fs";
 import * as fs from "node:fs/promises";
@@ -16,7 +16,10 @@ const ENTRIES_AT_A_TIME = 8;
 /** Neither waits for the other end of a FIFO, nor takes a terminal. */
 export const OPEN_FLAGS = constants.O_NONBLOCK | constants.O_NOCTTY;
 
-/** A component that is missing or cannot be read stays as written. It asks no file system for attributes. */
+/**
+ * Resolves the symbolic links in a path, without asking any file system for attributes. A component that is missing or
+ * cannot be read stays as written.
+ */
 async function resolveLinks(path: string): Promise<string> {
   const parts = path.split("/");
   let reached = "/";
@@ -74,7 +77,10 @@ export async function flushPath(path: string | Buffer): Promise<void> {
   await file.sync().finally(() => file.close());
 }
 
-/** All paths are touched first, so that one commit of a journal serves those on the same disk. */
+/**
+ * Tests whether the paths can be written, by touching and flushing each. All are touched first, so that one commit of a
+ * journal serves those on the same disk.
+ */
 async function probeWrites(...paths: string[]): Promise<ProbeFailure[]> {
   const failures: ProbeFailure[] = [];
   for (const [step, perform] of [

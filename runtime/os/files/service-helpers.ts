@@ -1,5 +1,6 @@
-// Runs the system calls of `ctx.fs` in file helpers, one for each user. A call that is given up ends like a program:
-// its helper is replaced, and killed. See docs/internals/hung-file-systems.md.
+// Runs the system calls of the plugins' `ctx.fs` in file helper processes, one for each user. When a call times out or
+// is aborted, its helper is retired: new calls go to a new helper, and the old helper is killed once nobody waits for
+// it. See docs/internals/hung-file-systems.md.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { ProbeFailure } from "../../../sdk/mod.ts";
@@ -12,12 +13,18 @@ import { FOR_SERVICES } from "./helper-protocol.ts";
 import { callIfOwn, ownFacts } from "./resource-files.ts";
 import type { ServiceCallName } from "./service-calls.ts";
 
-/** Beyond this many helpers that cannot die, calls hang in the threads of the current ones. */
+/**
+ * The most retired helpers that still exist, because they hang. Beyond this number, a helper stays in use, and further
+ * calls hang in its threads.
+ */
 const MAX_RETIRED = 16;
-/** The late result of a probe is for the next monitor. */
+/** How long the result of a write probe that has timed out is kept for the next monitor. */
 const LATE_RESULT_MS = 120_000;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
-/** These only look a path up. Each preflight on a standby makes them, and the start of a helper costs far more. */
+/**
+ * The calls that the node makes itself on its own file systems. They only look a path up. Each preflight check on a
+ * standby makes them, and the start of a helper costs far more.
+ */
 const LOOKUPS: ReadonlySet<ServiceCallName> = new Set(["resolveLinks", "inodeStatus"]);
 
 export interface Caller {
@@ -26,16 +33,20 @@ export interface Caller {
   readonly signal: AbortSignal;
 }
 
+/** A helper in use. */
 interface Lease {
   readonly helper: HelperProcess;
-  /** The calls that have not been given up. */
+  /** The number of its calls that a caller still waits for. */
   awaited: number;
 }
 
-/** By identity. Module state, because the processes belong to the whole node. */
+/** The helper that takes new calls, by `helperKey`. Module state, because the processes belong to the whole node. */
 const current = new Map<string, Lease>();
 const retired = new Set<Lease>();
-/** The calls that were given up and have not ended. An equal call waits for that, so that none pile up. */
+/**
+ * The calls that were given up and have not ended. An equal call waits for their end, so that hanging calls do not pile
+ * up.
+ */
 const blocked = new Map<string, Promise<unknown>>();
 const lateProbes = new Map<string, { readonly failures: ProbeFailure[]; readonly atMs: number }>();
 const oneAtATime = concurrencyLimit(1);
@@ -59,7 +70,10 @@ export function identityOf(user: string | undefined): string[] {
   return [user, `${account.uid}`, `${account.gid}`];
 }
 
-/** A helper keeps the groups of its start, so a change of the groups takes a new one. */
+/**
+ * The key under which a helper is reused. It includes the time of /etc/group, because a helper keeps the groups that it
+ * had at its start.
+ */
 export function helperKey(identity: readonly string[]): string {
   return [...identity, ownFacts("/etc/group")?.mtimeMs].join(" ");
 }
@@ -106,7 +120,10 @@ export function within<Result>(
   });
 }
 
-/** `onGivenUp` gets the call, which goes on. The start of a helper does not count towards the timeout. */
+/**
+ * Makes a call once. Resolves with undefined if the helper has ended. At the timeout or abort, `onGivenUp` gets the
+ * call, which goes on. The start of a helper does not count towards the timeout.
+ */
 async function attempt<Name extends ServiceCallName>(
   caller: Caller,
   name: Name,
@@ -125,7 +142,7 @@ async function attempt<Name extends ServiceCallName>(
   lease.awaited += 1;
   try {
     const isStarted = await within(lease.helper.started, { signal: caller.signal });
-    // Root never stands in for a user.
+    // Without a helper, the node makes the call itself, but never on behalf of another user.
     if (!isStarted && identity.length > 0) return undefined;
 
     const call = isStarted ? request() : oneAtATime(async () => ({ result: await callHere(name, args) }));
@@ -143,7 +160,7 @@ function block(key: string, call: Promise<unknown>): void {
   blocked.set(key, ended);
 }
 
-/** It has no system code, because it says nothing about the file. */
+/** Throws the error for a helper that has ended. It has no system code, because it says nothing about the file. */
 export function helperFailure({ user }: Caller): never {
   const helper = user === undefined ? "The file helper" : `The file helper for the user ${user}`;
   throw new AgentError("generic", `${helper} has ended. Restart the node if Systole was upgraded.`);
@@ -170,12 +187,16 @@ export async function serviceCall<Name extends Exclude<ServiceCallName, "probeWr
       block(key, call);
       retire(lease);
     });
-  // The kernel reports a failed flush only once, so a second one proves nothing.
+  // Repeat the call once if its helper has ended, except for a flush: the kernel reports a failed flush only once, so a
+  // second flush proves nothing.
   const outcome = (await perform()) ?? (name === "flushPath" ? undefined : await perform());
   return (outcome ?? helperFailure(caller)).result;
 }
 
-/** A probe that is given up keeps its helper, so that a slow disk can complete it. */
+/**
+ * Tests whether the paths can be written. A probe that is given up keeps its helper, so that a slow disk can complete
+ * it; the next probe then gets that result.
+ */
 export async function probeWrites(caller: Caller, paths: string[]): Promise<ProbeFailure[]> {
   const key = JSON.stringify([caller.user, paths]);
   if (blocked.has(key)) throw timedOut();

@@ -34,7 +34,10 @@ async function disksOf(entry: string): Promise<string[]> {
   return lower.length === 0 ? [real] : disks.flat();
 }
 
-/** Both are entries of sysfs. A virtual or SAS disk may be attached to several machines, but not the system's own. */
+/**
+ * Whether a block device is local or shared. Both arguments are entries of sysfs. A virtual or SAS disk may be attached
+ * to several machines, so it is unknown, unless the root file system is on it.
+ */
 export async function diskStorage(device: string, rootDevice: string): Promise<Storage> {
   const disks = await disksOf(device);
   const systemDisks = await disksOf(rootDevice);
@@ -43,8 +46,9 @@ export async function diskStorage(device: string, rootDevice: string): Promise<S
 }
 
 /**
- * Machines from one image have the same device numbers, and containers may have boot ids of their own. So the kernel is
- * recognised by the nanosecond at which a device file was set up.
+ * An id for storage under this running kernel. Device numbers and the boot id do not suffice: machines from one image
+ * have the same numbers, and containers may have boot ids of their own. So the kernel is recognised by the nanosecond
+ * at which it set up /dev/zero.
  */
 async function identityOf(...parts: readonly string[]): Promise<Pick<DataLocation, "identity">> {
   const stamp = (await fileCall("describe", "/dev/zero").catch(() => undefined))?.details.ctimeNs;
@@ -65,13 +69,16 @@ export async function deviceNumber(path: string): Promise<string | undefined> {
   return majorMinor(BigInt(facts.details.rdev));
 }
 
-/** A root file system from the network is still the machine's own. The path has no links. */
+/**
+ * Whether the path is on a network or cluster file system. The root file system does not count, even if it comes from
+ * the network. The path must have no links.
+ */
 export function isOnSharedStorage(path: string, mounts: readonly Mount[]): boolean {
   const mount = innermost(mounts, path).at(-1);
   return SHARED_TYPES.test(mount?.type ?? "") && mount?.device !== innermost(mounts, "/").at(-1)?.device;
 }
 
-/** The path has no links, and need not exist. */
+/** Describes the storage of a path. The path must have no links, and need not exist. */
 export async function storageOf(path: string, mounts: readonly Mount[]): Promise<Omit<DataLocation, "path">> {
   const mount = innermost(mounts, path).at(-1);
   const rootDevice = innermost(mounts, "/").at(-1)?.device;

@@ -1,5 +1,6 @@
-// Connects to a Unix socket that a resource names. Node.js does that in the calling thread, and the kernel asks the
-// socket's file system for permission.
+// Connects to a Unix socket on a file system that may hang (a foreign one: see mounts.ts). Node.js would connect in the
+// calling thread, and block it while the kernel asks that file system for permission. So this connects in one of
+// libuv's threads.
 
 import { closeSync } from "node:fs";
 import { Socket } from "node:net";
@@ -8,7 +9,7 @@ import { concurrencyLimit } from "../concurrency.ts";
 import { connectInThread, nativeProblem } from "../native.ts";
 import { isForeign } from "./resource-files.ts";
 
-/** One that hangs keeps one of libuv's threads. */
+/** One connection at a time, because each that hangs occupies one of libuv's threads. */
 const oneAtATime = concurrencyLimit(1);
 
 /** Whether `connectForeign` has to make this connection, and can. */

@@ -25,7 +25,7 @@ export interface HttpServerOptions {
   readonly name: string;
   readonly address: string;
   readonly port: number;
-  /** Plain HTTP without. */
+  /** If absent, the server speaks plain HTTP. */
   readonly tls?: TlsIdentity | undefined;
 }
 

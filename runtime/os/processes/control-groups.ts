@@ -17,13 +17,18 @@ const MOUNT_POINTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 const SWEEP_DELAY_MS = 1_000;
 
 let mountPoint: string | undefined;
-/** The parent of all groups. Undefined on the fallback. */
+/**
+ * The parent of all groups. Undefined if the node has no delegated control group, and so tracks processes by marks
+ * (marks.ts).
+ */
 let parent: string | undefined;
 /** Groups that a process may be about to enter, so they stay while they are empty. */
 const reserved = new Set<string>();
 let isSweepDue = false;
 
-/** Undefined if the process is gone, or the machine has no hierarchy of version 2. */
+/**
+ * The directory of a process's group. Undefined if the process is gone, or the machine has no hierarchy of version 2.
+ */
 export function groupOf(pid: number | "self"): string | undefined {
   mountPoint ??= MOUNT_POINTS.find((directory) => succeeds(() => readFileSync(join(directory, "cgroup.controllers"))));
   const path = /^0::(\/.*)$/m.exec(procText(`${pid}/cgroup`) ?? "")?.[1];
@@ -45,12 +50,15 @@ function subgroupsOf(group: string): string[] {
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(group, name));
 }
 
-/** Those of earlier incarnations too. */
+/** The groups of all daemons and operations, including those of the node's earlier incarnations. */
 export function allGroups(): string[] {
   return parent === undefined ? [] : subgroupsOf(parent);
 }
 
-/** The group stays until `releaseGroup`. Undefined on the fallback, and if the kernel refuses. */
+/**
+ * Creates a group, which stays until `releaseGroup`. Undefined if the node uses no control groups, or the kernel
+ * refuses.
+ */
 export function createGroup(name: string): string | undefined {
   const group = parent && join(parent, name);
   if (group === undefined || !succeeds(() => mkdirSync(group))) return undefined;
@@ -104,7 +112,9 @@ export function membersOf(group: string): number[] {
   return [...pids, ...subgroupsOf(group).flatMap(membersOf)];
 }
 
-/** Kills all members at once. Does nothing before Linux 5.14, so the caller must also signal them until none is left. */
+/**
+ * Kills all members at once. Does nothing before Linux 5.14, so the caller must also signal them until none is left.
+ */
 export function killMembers(group: string): void {
   succeeds(() => writeFileSync(join(group, "cgroup.kill"), "1", { flag: "r+" }));
 }

@@ -1,5 +1,6 @@
-// A kernel with real-time group scheduling, such as RHEL 8's, refuses real-time priority even to root in a CPU control
-// group. systemd puts all services into such groups once any unit has a CPU setting.
+// Leaves a CPU control group that forbids real-time priority. A kernel with real-time group scheduling, such as RHEL
+// 8's, refuses real-time priority even to root in a CPU control group. systemd puts all services into such groups once
+// any unit has a CPU setting.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -2,7 +2,7 @@
 
 import { childrenOf, type ProcessFacts, processFacts, threadsOf } from "./proc.ts";
 
-/** The live ones of these processes and of their descendants, each parent before its children. */
+/** These processes and their descendants, as far as they are alive. Each parent comes before its children. */
 export function processTrees(roots: Iterable<number>): ProcessFacts[] {
   const pids = new Set(roots);
   const found: ProcessFacts[] = [];

@@ -40,7 +40,7 @@ function variableIn(environment: string, name: string): string | undefined {
 
 /** For a process whose main thread has exited, reads the environment of a remaining thread. */
 async function environmentOfThreads(pid: number): Promise<string | undefined> {
-  for (const thread of threadsOf(pid).filter((one) => one !== pid)) {
+  for (const thread of threadsOf(pid).filter((id) => id !== pid)) {
     const environment = await readMemoryFile(pid, "environ", thread);
     if (environment !== "") return environment;
   }
@@ -77,7 +77,7 @@ function kernelThreads(): ReadonlySet<number> {
   return new Set([KERNEL_PARENT, ...(childrenOf(KERNEL_PARENT) ?? [])]);
 }
 
-/** The variable's value by pid. */
+/** The processes that have this environment variable, with its value by pid. */
 async function carriers(name: string): Promise<Map<number, string>> {
   const nowTicks = ticksSinceBoot();
   const found = new Map<number, string>();
@@ -102,7 +102,7 @@ async function allProcesses(): Promise<ProcessFacts[]> {
 
 /**
  * The processes of all nodes that were started with NAME=value: those that have the variable, those that carry such a
- * node's mark, and their descendants, unless these have another value.
+ * node's mark (marks.ts), and their descendants. A descendant with another value of the variable is left out.
  */
 async function marked(name: string, value: string): Promise<ProcessFacts[]> {
   const nodes = nodesWith(`${name}=${value}`);
@@ -117,6 +117,7 @@ async function marked(name: string, value: string): Promise<ProcessFacts[]> {
     if (marker === value || (mark !== undefined && nodes.has(nodeOf(mark)))) chosen.add(pid);
     else if (marker !== undefined) elsewhere.add(pid);
   }
+  // Add the children of chosen processes until no more are found.
   for (let before = -1; before !== chosen.size; ) {
     before = chosen.size;
     for (const { pid, parent } of all) if (chosen.has(parent) && !elsewhere.has(pid)) chosen.add(pid);

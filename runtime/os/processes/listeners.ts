@@ -11,15 +11,16 @@ import { visibleFacts } from "../files/resource-files.ts";
 import { isVacantPort } from "./vacant-port.ts";
 
 export interface Listener {
-  /** As a link in /proc/PID/fd names it. */
+  /** The socket's name, as in a link in /proc/PID/fd: `socket:[INODE]`. */
   readonly socket: string;
+  /** The address that was searched for. */
   readonly address: ListenAddress;
   readonly bound: ListenAddress;
   /** How `bound` relates to `address`. They differ if one is a wildcard. */
   readonly overlap: "exact" | "wider" | "narrower";
 }
 
-/** Listening, and unconnected. */
+/** The state, in the kernel's tables, of a TCP socket that listens and of a UDP socket that is not connected. */
 const STATES = { tcp: "0A", udp: "07" };
 /** Inode and path of a socket that accepts connections or datagrams. */
 const UNIX_ROW = /^\S+ \S+ \S+ (?:00010000 \S+|\S+ 0002) \S+ +(\d+) (\/.*)$/gm;
@@ -28,8 +29,8 @@ const UNIX_ROW = /^\S+ \S+ \S+ (?:00010000 \S+|\S+ 0002) \S+ +(\d+) (\/.*)$/gm;
 const CONNECTION_ROW = /^ *\d+: \S+ \S+ (?!0A)\w\w /m;
 
 /**
- * Asynchronous, because a table has a row for each connection. For TCP these follow the listeners, and are left unread.
- * A kernel without IPv6 lacks some tables.
+ * Reads a table of sockets. This is asynchronous, because the table has a row for each connection. For TCP, the
+ * connections follow the listeners, and are left unread. A kernel without IPv6 lacks some tables.
  */
 async function readTable(name: string): Promise<string> {
   const file = await open(`/proc/self/net/${name}`).catch((error: unknown) => {

@@ -9,7 +9,7 @@ const SESSION_GROUP = /^.*\/session-\w+\.scope/;
 
 export interface LoginSession {
   readonly group: string;
-  /** A later session can have the same name. */
+  /** The inode of the group's directory, because a later session can have the same name. */
   readonly inode: number;
 }
 
@@ -21,7 +21,10 @@ export function isOpen({ group, inode }: LoginSession): boolean {
   return inodeOf(group) === inode;
 }
 
-/** None on the fallback, where the node itself may run in the session of an operator. */
+/**
+ * The sessions that these processes have opened. Empty if the node uses no control groups: it may then itself run in
+ * the session of an operator.
+ */
 export function sessionsOpenedBy(processes: readonly ProcessFacts[]): LoginSession[] {
   if (!hasControlGroups()) return [];
 

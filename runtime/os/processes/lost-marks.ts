@@ -1,5 +1,5 @@
-// Restores the node's mark on descendants that have lost it: su and runuser reset all limits, and agents start daemons
-// through them.
+// Restores the node's mark on descendants that have lost it. The mark is a number in a resource limit, which identifies
+// the node's processes (marks.ts). su and runuser reset all limits, and agents start daemons through them.
 //
 // Such a process is recognised by its ancestry alone. It is below a running program, or the node has adopted it
 // (orphans.ts).
@@ -13,8 +13,8 @@ const SCAN_INTERVAL_MS = 250;
 interface Tracking {
   readonly mark: Mark;
   /**
-   * The children at the last scan, whose trees may be large. At first, those of a script that has replaced itself with
-   * the node.
+   * The node's children at the last scan. Their trees may be large, and are not scanned again. At first, these are the
+   * children that the node has inherited from a script that executed it.
    */
   knownChildren: ReadonlySet<number>;
 }

@@ -19,7 +19,7 @@ import { allPids, bootId, isAlive, processFacts, procText } from "./proc.ts";
 /** `node * SERVICES + service`. Service 0 is the node itself and everything without a number of its own. */
 export type Mark = number;
 
-/** The product must be a safe integer. */
+/** The numbers of services and nodes that a mark can tell apart. Their product must be a safe integer. */
 const SERVICES = 2 ** 20;
 const NODES = 2 ** 32;
 /** With more registry files, a starting node prunes the stale ones. */
@@ -43,7 +43,10 @@ export function markOf(pid: number | "self"): Mark | undefined {
   return mark !== undefined && mark >= SERVICES && Number.isSafeInteger(mark) ? mark : undefined;
 }
 
-/** Shared by the nodes of one user. Like the processes, it does not survive a reboot. */
+/**
+ * The directory of the registry files, which the nodes of one user share. Like the processes, its entries are valid for
+ * one boot.
+ */
 export function registryDirectory(): string {
   const user = process.geteuid?.() ?? 0;
   return user === 0 ? "/run/systole-nodes" : `/tmp/systole-nodes-${user}`;
@@ -80,7 +83,10 @@ function registrations(directory = registryDirectory()): Registration[] {
   });
 }
 
-/** Registered like a variable, and cannot collide with one: variable names have no spaces. */
+/**
+ * The state directory in the form of a variable, so that it can be registered like one. Its name has spaces, so it
+ * collides with no real variable.
+ */
 function stateDirectoryKey(stateDirectory: string): string {
   return `the state directory=${resolve(stateDirectory)}`;
 }

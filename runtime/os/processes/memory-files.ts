@@ -9,7 +9,8 @@ import { procText } from "./proc.ts";
 export type MemoryFile = "environ" | "cmdline";
 
 /**
- * Posts its thread id, and then the content of each file. It has no file of its own, which an upgrade could replace.
+ * The thread's program. It posts its thread id, and then the content of each requested file. It is inline, because an
+ * upgrade could replace a file.
  */
 const READER = `
 const { parentPort } = require("node:worker_threads");
@@ -27,7 +28,7 @@ const CHECK_INTERVAL_MS = 250;
  * count.
  */
 const BLOCKED_CHECKS = 8;
-/** Each takes some MiB until its process goes on. At this number, nothing more is read. */
+/** A hung thread takes some MiB until the process that it reads goes on. With this many, nothing more is read. */
 const MAX_HUNG_THREADS = 16;
 const IDLE_MS = 10_000;
 
@@ -44,7 +45,7 @@ let isKept = false;
 
 class Reader {
   readonly #worker = new Worker(READER, { eval: true, execArgv: [], env: {} });
-  /** The thread works on the first. */
+  /** The unfinished reads. The thread works on the first. */
   readonly #pending: Read[] = [];
   readonly #idleTimer = setTimeout(() => isKept || this.#pending.length > 0 || this.#retire(), IDLE_MS).unref();
   readonly #checkTimer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
@@ -99,7 +100,10 @@ class Reader {
   }
 }
 
-/** Where no thread can start. A process that was overlooked would do more harm than the small risk. */
+/**
+ * Reads in this thread, if no other can start. The read may block, but an overlooked process would do more harm than
+ * that small risk.
+ */
 function readHere({ path, resolve }: Read): void {
   resolve(procText(path) ?? "");
 }
@@ -118,7 +122,7 @@ function submit(read: Read): void {
   }
 }
 
-/** Starts the thread, unless it exists. That takes far longer than a search of all processes. */
+/** Starts the thread, unless it exists. Its start takes far longer than a search of all processes. */
 export async function startMemoryReader(): Promise<void> {
   if (reader === undefined) await readMemoryFile(process.pid, "cmdline");
 }

@@ -1,4 +1,5 @@
-// Gives each operation that changes a service a token and a control group, which its programs share.
+// Gives each operation that changes a service a token (tokens.ts) and a control group. Its programs share both, so that
+// they can be found after a crash of the node.
 //
 // A file in the registry of marks.ts, NODE.operation.TOKEN, says that the operation is unfinished. It lies outside the
 // group, because systemd removes empty groups when it restarts the unit.
@@ -12,11 +13,11 @@ import { nodeNumber, registryDirectory } from "./marks.ts";
 
 export interface Tracking {
   readonly token: string;
-  /** Undefined on the fallback. */
+  /** Undefined if the node uses no control groups. */
   readonly group: string | undefined;
 }
 
-/** By resource. The tracking is made for the first program. */
+/** The running operation of each resource. Its tracking is created when it starts its first program. */
 const operations = new Map<string, { tracking?: Tracking }>();
 
 export function operationGroupName(token: string): string {

@@ -7,18 +7,24 @@ import { releaseFreeMemory } from "../native.ts";
 import { alignedDelayMs } from "../timers.ts";
 import { createFlagPolicy, type V8Flags, type Workload } from "./v8-flags.ts";
 
-/** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
+/**
+ * The only release of Node.js whose flags are tuned: the package ships it. Earlier releases lack the Maglev compiler,
+ * and the flags of later releases are unknown.
+ */
 const TUNED_NODE = "24.";
 const SAMPLE_INTERVAL_MS = 1_000;
 
 const RELEASE_INTERVAL_MS = 15_000;
-/** A message to another thread carries the whole pool in which it lies. Newer releases have eight times this. */
+/**
+ * The size of the pool for small buffers. A message to another thread carries the whole pool in which its buffer lies.
+ * Newer releases of Node.js default to eight times this.
+ */
 const BUFFER_POOL_BYTES = 8_192;
 
 /** Module state, because V8's flags are process-wide. */
 let readWorkload = (): Workload => ({ hasLargeWork: false, changes: 0 });
 
-/** Without this, only the CPU time decides. */
+/** Lets the node's workload count in the choice of V8's flags. Without this call, only the CPU time decides. */
 export function followWorkload(read: () => Workload): void {
   readWorkload = read;
 }

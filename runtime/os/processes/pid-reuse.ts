@@ -6,7 +6,7 @@
 import { nowMs } from "../clock.ts";
 import { procText } from "./proc.ts";
 
-/** A number that the kernel does not provide is NaN. */
+/** The state of the kernel's pid allocation at one moment. A number that the kernel does not provide is NaN. */
 export interface PidCursor {
   readonly lastPid: number;
   /** Processes and threads since the boot. */
@@ -14,9 +14,9 @@ export interface PidCursor {
   readonly atMs: number;
 }
 
-/** Far too few for a wrap-around. */
+/** Up to this many forks between two cursors, the pids cannot have wrapped around. */
 const MAX_FORKS = 256;
-/** Failed forks use up pids too, and are not counted. */
+/** An older cursor is not trusted: failed forks use up pids too, and are not counted. */
 const MAX_AGE_MS = 2_000;
 
 export function pidCursor(): PidCursor {
@@ -24,7 +24,10 @@ export function pidCursor(): PidCursor {
   return { lastPid: Number(procText("sys/kernel/ns_last_pid")), forks, atMs: nowMs() };
 }
 
-/** A fork counts when its process appears in /proc, which is later than it takes its pid. */
+/**
+ * Whether a process may have appeared. Both numbers are compared, because a fork takes its pid first, and is counted
+ * only when its process appears in /proc.
+ */
 export function mayHaveForked(from: PidCursor, to: PidCursor): boolean {
   return from.forks === 0 || to.forks !== from.forks || to.lastPid !== from.lastPid;
 }

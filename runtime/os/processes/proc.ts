@@ -29,9 +29,9 @@ const PF_KTHREAD = 0x20_0000;
 /** Reused: a scan reads hundreds of small files, and is done with each before the next. */
 let page = Buffer.alloc(64 * 1024);
 
-/** Undefined if the file is unreadable. */
+/** The content of a file, by its path below /proc; undefined if it is unreadable. */
 export function procText(path: string): string | undefined {
-  // One line, which the kernel returns in one read.
+  // A `stat` file is one line, which the kernel returns in one read.
   const isShort = path.endsWith("/stat");
   let descriptor: number | undefined;
   try {

@@ -1,8 +1,9 @@
 // Ends what a crash of the node has interrupted. Otherwise an unfinished start could launch its service after a probe
 // has found it stopped.
 //
-// An operation's control group and token identify all that it has started: see operation-groups.ts. On the fallback,
-// the registry of marks.ts also has a file NODE.PID.START_TICKS for each running program, which may close its token.
+// An operation's control group and token identify all that it has started: see operation-groups.ts. A program may close
+// the descriptor of its token. So without control groups, the registry of marks.ts also has a file NODE.PID.START_TICKS
+// for each running program.
 
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -16,7 +17,7 @@ import { operationGroupName } from "./operation-groups.ts";
 import { allPids, bootId, isAlive, processFacts, trySignal } from "./proc.ts";
 import { tokenInDescriptor } from "./tokens.ts";
 
-/** The program must lead its process group. */
+/** Records a running program until its exit. The program must lead its process group. */
 export function registerProgram(program: { pid: number; startTicks: number; exited: Promise<unknown> }): void {
   const file = join(registryDirectory(), `${nodeNumber()}.${program.pid}.${program.startTicks}`);
   const isWritten = nodeNumber() !== undefined && succeeds(() => writeFileSync(file, "", { flag: "wx", mode: 0o600 }));
@@ -57,7 +58,8 @@ export async function killInterruptedPrograms(stateDirectory: string): Promise<I
   const holders = () =>
     tokens.length === 0 ? [] : allPids().filter((pid) => tokens.includes(tokenInDescriptor(pid) ?? ""));
 
-  // A process that has not entered its group by now must not start its program any more.
+  // Remove the empty groups first. A process that has not entered its group by now then fails, and never starts its
+  // program.
   sweepGroups();
   const processes = processTrees([...programs, ...holders(), ...unfinished.flatMap(membersOf)]);
   const groups = [...unfinished, ...sessionsOpenedBy(processes).map(({ group }) => group)];

@@ -8,7 +8,7 @@ import { processTrees } from "./descendants.ts";
 import { SCAN_SLICE } from "./find.ts";
 import { descriptorsOf, procLink, procText } from "./proc.ts";
 
-/** Less than this between two samples may be a log. */
+/** The least that counts as saving between two samples. Less may be just a log. */
 const MIN_WRITTEN_BYTES = 64 * 1024;
 const STDERR = 2;
 const ACCESS_MODE = 0o3;
@@ -61,8 +61,9 @@ function hasWritten(before: Sample | undefined, { writtenBytes = 0, files }: Sam
 export type SaveDetector = (pids: readonly number[]) => Promise<boolean>;
 
 /**
- * Call this before the signal. A process is saving if it writes to storage, waits for the disk, or holds a file that it
- * has opened for writing since. One that cannot be inspected is assumed to, and a suspended one is not.
+ * Takes the first sample, so call this before the stop signal. A process is saving if it writes to storage, waits for
+ * the disk, or holds a file that it has opened for writing since. A process that cannot be inspected counts as saving,
+ * and a suspended process does not.
  */
 export async function detectSaving(pids: readonly number[]): Promise<SaveDetector> {
   let last = await sampleAll(pids);

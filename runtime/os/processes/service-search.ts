@@ -1,5 +1,6 @@
-// Finds the processes of a service that no control group holds. This runs after each stop, and there may be thousands of
-// services and processes, so concurrent searches share one scan, and a scan skips what the last one has ruled out.
+// Finds the processes of a service that is in no control group. They are recognised by what they inherit: a token
+// (tokens.ts) or a mark (marks.ts). This runs after each stop, and there may be thousands of services and processes. So
+// concurrent searches share one scan, and a scan skips what the previous scan has ruled out.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -68,7 +69,7 @@ interface ProcessTags {
 
 interface ListedProcess {
   readonly pid: number;
-  /** A process with a token belongs to that service permanently. */
+  /** What the last scan has read. A token is not read again: the process belongs to that service permanently. */
   tags?: ProcessTags;
   /** The pid has not been reused since the tags were read. */
   isVerified: boolean;
@@ -97,6 +98,7 @@ async function scan(searches: readonly Search[]): Promise<void> {
     startTicks >= oldestTicks && (token === undefined || wanted.has(token) || wanted.has(mark ?? token));
 
   updateList();
+  // Skip a child that was started for another service, and a process whose verified tags match no search.
   const candidates = [...listed.values()].filter(({ pid, tags, isVerified }) => {
     const token = children.get(pid);
     return token === undefined ? tags === undefined || !isVerified || mayMatch(tags) : wanted.has(token);

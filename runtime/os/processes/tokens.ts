@@ -1,5 +1,6 @@
-// A token identifies the descendants of a daemon or an operation outside its control group. They inherit it as the name
-// of an open file: `su -` clears the environment and the limits, but leaves descriptors open.
+// A token is a unique string that identifies the descendants of a daemon or an operation, even outside its control
+// group. They inherit it as the name of an open file: `su -` clears the environment and the limits, but leaves
+// descriptors open.
 
 import { closeSync } from "node:fs";
 import { createMemoryFile } from "../native.ts";
@@ -7,10 +8,16 @@ import { procLink } from "./proc.ts";
 
 /** A daemon has its token in this environment variable too. */
 export const TOKEN_NAME = "SYSTOLE_DAEMON";
-/** LVM's commands would warn of the file on their error output, which scripts read. */
+/**
+ * The variables of a process with a token. LVM's commands would otherwise warn of the open file on their error output,
+ * which scripts read.
+ */
 export const TOKEN_ENVIRONMENT = { LVM_SUPPRESS_FD_WARNINGS: "1" };
 
-/** Above those that scripts redirect, and still within the kernel's smallest table of descriptors. */
+/**
+ * The token's descriptor: above those that scripts redirect, and still within the kernel's smallest table of
+ * descriptors.
+ */
 const TOKEN_DESCRIPTOR = 63;
 const FILE_PREFIX = "systole-token-";
 const TOKEN_LINK = new RegExp(`^/memfd:${FILE_PREFIX}(\\S+)`);

@@ -1,4 +1,5 @@
-// Decides which of V8's compilers run in a node, and whether its heap favours size or speed.
+// Decides which of V8's compilers run in a node, and whether its heap favours size or speed. The compilers are
+// Sparkplug (baseline), Maglev (mid-tier) and TurboFan (top tier). Each saves CPU time and costs memory.
 // docs/internals/optimisations.md has the figures.
 
 /** A process reaches a load once it has used `excessMs` of CPU time beyond `share` of a core. */
@@ -16,14 +17,17 @@ const OVERLOADED: Load = { share: 0.7, excessMs: 3_000 };
 /** Older work is forgotten, so that the end of a load is noticed within a minute or so. */
 const MAX_EXCESS_MS = 20_000;
 
-/** By then, what runs all the time is compiled. */
+/** Maglev runs all the time for this long after the start. By then, the code that runs regularly is compiled. */
 const WARM_UP_MS = 10 * 60_000;
-/** Afterwards Maglev runs for one of so many seconds. A prime, so that no periodic work always meets it. */
+/**
+ * After the warm-up, Maglev runs for one second in each such period. It is a prime, so that no periodic work always
+ * falls into that second.
+ */
 const MAGLEV_PERIOD_SECONDS = 61;
 
-/** In a second. Only a program makes so many changes of the configuration. */
+/** A flood is this many changes of the configuration in a second. Only a program makes so many. */
 const FLOOD_CHANGES = 50;
-/** A node that catches up gets all that it has missed at once, which is no flood. */
+/** A flood must last this long. A node that catches up gets all that it has missed at once, which is no flood. */
 const FLOOD_SECONDS = 2;
 
 export interface Workload {
@@ -57,7 +61,10 @@ function loadGauge(load: Load): (sample: ProcessSample) => boolean {
   };
 }
 
-/** Members take turns with the coordinator and their disks. So each delays a flood of changes without being saturated. */
+/**
+ * Detects a flood of changes. CPU time does not show it: a member alternates with the coordinator and its disk, so it
+ * slows the flood down without being saturated.
+ */
 function floodGauge(): (sample: ProcessSample) => boolean {
   let last = 0;
   let seconds = 0;
@@ -78,7 +85,8 @@ export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
   let wasBusy = false;
 
   return (sample) => {
-    // The first time takes more load, because the memory of the compilers does not come back.
+    // Saturation counts only after the process has once reached `BUSY`, because the memory of the compilers is never
+    // returned.
     wasBusy ||= busy(sample);
     const isFlooded = flooded(sample);
     const favoursSpeed = (saturated(sample) && wasBusy) || isFlooded;
@@ -87,7 +95,8 @@ export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
     const usesAllCompilers = compiles && favoursSpeed;
 
     return {
-      // A function that finds it off counts again. So only a frequent one gets through, as after a deoptimisation.
+      // A function that gets hot while Maglev is off starts counting again. So only a frequent function is compiled in
+      // the one second, as after a deoptimisation.
       maglev: compiles || Math.floor(sample.uptimeMs / 1_000) % MAGLEV_PERIOD_SECONDS === 0,
       // Inlining multiplies the code. TurboFan still inlines.
       "maglev-inlining": false,

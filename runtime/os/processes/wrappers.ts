@@ -28,13 +28,16 @@ function withVariables(command: Invocation, words: readonly string[]): Invocatio
   return { ...command, env: { ...command.env, ...Object.fromEntries(variables) } };
 }
 
+/** The command that a launcher runs: its arguments from the first that is no option, number or assignment. */
 export function behindLauncher(command: Invocation): Invocation | undefined {
   const start = command.args.findIndex((word) => !/^(-\w*|--|[\d,-]+)$/.test(word) && !ASSIGNMENT.test(word));
   const [program, ...args] = start < 0 ? [] : command.args.slice(start);
   return program === undefined ? undefined : { ...withVariables(command, command.args.slice(0, start)), program, args };
 }
 
-/** `command` has the script's arguments. */
+/**
+ * The command that a script ends in; undefined if the script is not understood. `command` has the script's arguments.
+ */
 export function behindScript(text: string, command: Invocation): Invocation | undefined {
   const lines = text.replace(/^\s*#.*|\\\n/gm, "").split(/\n|;|&&/);
   let current = command;

@@ -1,5 +1,6 @@
-// Starts one service or program in this process, with its mark, at ordinary priority and in a session of its own. The
-// node and its spawner both use this.
+// Starts one service or program as a child of this process, at ordinary priority and in a session of its own. A service
+// runs on with its output in a log file, and carries a mark (processes/marks.ts). A program is a command whose output
+// and exit are awaited. The node and its spawner process both use this module.
 
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
@@ -20,7 +21,7 @@ export type ChildRequest = Omit<SpawnRequest, "stdio"> & { readonly token?: stri
     | {
         readonly role: "program";
         readonly hasInput: boolean;
-        /** These do not time out after the exit, until `releaseOutput`. */
+        /** The outputs that are read to their end after the exit, without a timeout, until `releaseOutput`. */
         readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
       }
     | {
@@ -70,7 +71,7 @@ function spawnForRole(request: ChildRequest): SpawnedProcess {
   return service;
 }
 
-/** Call at the exit. */
+/** Resolves when the output pipes have closed, or after `OUTPUT_GRACE_MS`. Call at the child's exit. */
 function outputEnded(child: SpawnedProcess): Promise<void> {
   return new Promise((resolve) => {
     // Poll the pipes once more first, in case this process was stalled.

@@ -1,4 +1,5 @@
-// Looks for a program and its working directory, on the node's own file systems or on any.
+// Looks for a program and its working directory. `locateStart` stays on the node's own file systems. The other searches
+// also reach foreign file systems, which may hang (files/mounts.ts).
 
 import { resolve } from "node:path";
 import { fileCall, firstFile, isForeign, ownFacts, readOwnFile, visibleFacts } from "../files/resource-files.ts";
@@ -13,7 +14,7 @@ export interface ProgramSearch {
 
 /** As much as Linux reads of a script's first line. */
 export const SHEBANG_BYTES = 256;
-/** As many as Linux follows. */
+/** The longest chain of script interpreters that Linux follows. */
 export const MAX_INTERPRETERS = 4;
 export const ANYBODY_MAY_EXECUTE = 0o111;
 
@@ -41,7 +42,7 @@ export async function checkStart(search: ProgramSearch): Promise<void> {
   await fileCall("checkExecutable", place);
 }
 
-/** For a regular file. Undefined unless it is a script. */
+/** The interpreter in the `#!` line of a regular file. Undefined unless it is a script. */
 function namedInterpreter(file: string): string | undefined {
   return /^#![ \t]*(\S+)/.exec(readOwnFile(file, SHEBANG_BYTES)?.toString() ?? "")?.[1];
 }

@@ -1,6 +1,7 @@
 // Starts a program through a shell that enters its control group, opens the log file, changes the directory, and
-// replaces itself with the program. So the program cannot fork outside its group. And a spawn blocks its thread until
-// the new process has loaded a program, so whatever may hang has to happen after that.
+// replaces itself with the program. There are two reasons. The program cannot fork before it is in its group. And a
+// spawn blocks the node's thread until the new process has loaded a program, so the steps that may hang are left to the
+// shell.
 
 import { resolve } from "node:path";
 import { ownFacts } from "../files/resource-files.ts";

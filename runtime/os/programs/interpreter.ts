@@ -16,9 +16,14 @@ import {
 } from "./find-program.ts";
 
 const FIRST_LINE = /^#![ \t]*([^ \t\r\n]+)[ \t]*([^\r\n]*)(\r?)/;
-/** A shell fails on a carriage return anywhere. Others, such as `perl -w`, ignore one after an option. */
+/**
+ * The shells, which fail on a carriage return anywhere. Other interpreters, such as `perl -w`, ignore it after an
+ * option.
+ */
 const SHELL = /^(?:ba|da|k|z)?sh$/;
-/** `env` with options or variables may find its program elsewhere. */
+/**
+ * An argument of `env` that is just a program's name. With options or variables, `env` may find its program elsewhere.
+ */
 const PLAIN_NAME = /^[\w/][\w./+-]*$/;
 
 /**

@@ -4,9 +4,9 @@
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";
 
-/** Each takes a file descriptor of the node. Further ones are closed. */
+/** The most pipes that are drained, because each takes a file descriptor of the node. Further pipes are closed. */
 const MAXIMUM_PIPES = 256;
-/** After each chunk, so that a process that prints without end does not keep the node busy. */
+/** The pause after each chunk, so that a process that prints without end does not keep the node busy. */
 const PAUSE_MS = 10;
 
 let openPipes = 0;

@@ -1,4 +1,5 @@
-// Starts processes with posix_spawn(3), because `node:child_process` forks. Each gets the same process either way.
+// Starts processes with posix_spawn(3). `node:child_process` would fork, which stops all threads of the node
+// (spawn.ts). A request results in the same process either way.
 
 import { EventEmitter } from "node:events";
 import { closeSync, constants as fileConstants } from "node:fs";
@@ -23,7 +24,7 @@ const SO_SNDBUF = 7;
 const WNOHANG = 1;
 /** More than each of the opaque structures takes. */
 const STRUCT_BYTES = 512;
-/** As in libuv. Readers rely on a bound for what an exited program has left in a pipe. */
+/** The buffer size of a pipe, as in libuv. Readers rely on this bound for what an exited program has left in a pipe. */
 const PIPE_BYTES = Int32Array.of(64 * 1024);
 const STANDARD_DESCRIPTORS = 3;
 const SHELL = "/bin/sh";
@@ -67,7 +68,7 @@ class Program extends EventEmitter implements SpawnedProcess {
   readonly stderr: Socket | null;
   exitCode: number | null = null;
   signalCode: NodeJS.Signals | null = null;
-  /** While it runs. A signal handler does not keep this process alive, so a timer does. */
+  /** Set while the program runs. This timer keeps the process alive, which the handler of SIGCHLD does not. */
   #keepAlive: NodeJS.Timeout | undefined;
 
   /** `pipes`: this process's ends, by the descriptor in the program. */
@@ -227,12 +228,12 @@ export function openPosixSpawn(): ForklessSpawn | undefined {
     program.exited(status[0] ?? -1);
     return true;
   };
-  // At every signal, because ../orphans.ts takes a zombie that survives one for an orphan.
+  // Reap at every SIGCHLD, because ../orphans.ts takes a zombie that survives the signal for an orphan.
   process.on("SIGCHLD", () => {
-    // Asking about each of thousands of services would take longer than their stops.
+    // Ask the kernel which child has exited. Polling each of thousands of services would take longer than their stops.
     let zombie = zombieChild();
     while (zombie !== undefined && reap(zombie)) zombie = zombieChild();
-    // A zombie that is not ours hides the others.
+    // The kernel names only one zombie. If that was not started here, it hides the others, so poll them all.
     if (zombie !== undefined) for (const pid of [...running.keys()]) reap(pid);
   });
 

@@ -69,13 +69,13 @@ function failedStart(program: string, error: unknown): AgentError {
   });
 }
 
-/** The result of a program is unknown. */
+/** The error for a program whose result is unknown, because the spawner has ended. */
 export function lostError(program: string): AgentError {
   return new AgentError("generic", `${program} has no result, because the node's spawner process has ended.`);
 }
 
 interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRepeatable"> {
-  /** Of a service. A program gets that of its resource's operation. */
+  /** The token and control group of a service. A program gets those of its resource's operation. */
   readonly tracking?: Tracking;
 }
 
@@ -94,12 +94,13 @@ export async function startChild(program: string, request: ChildRequest, context
   if (problem) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
 
   try {
-    // Only a monitor is repeatable, and it changes nothing.
+    // Track the programs that may change a service. Only a monitor is repeatable, and it changes nothing.
     const mayChange = request.role === "program" && resource !== undefined && !isRepeatable;
     const { token, group } = (mayChange ? operationTracking(resource) : context.tracking) ?? {};
     const opensOutput = request.role === "service" && typeof request.output === "string";
     const isIndirect = group !== undefined || opensOutput || isForeign;
-    // A shell, setpriv or prlimit would report a missing program on the program's own output.
+    // Check first that the program exists. A shell, setpriv or prlimit would report its absence only on the program's
+    // own output.
     if (isIndirect || request.file !== program) await unlessAborted(checkStart(search), signal);
 
     const tracked =
@@ -147,7 +148,7 @@ export interface RunContext {
   readonly isAgent?: boolean;
   /** The resource whose agent runs it, if any. Such starts are queued. */
   readonly forResource?: string | undefined;
-  /** The caller repeats its call if the spawner dies. Otherwise the node starts the program itself. */
+  /** Whether the caller repeats its call if the spawner dies. Only then may the spawner start the program. */
   readonly isRepeatable?: boolean | undefined;
   readonly outputLimitBytes?: number;
   /** Receives stderr as it arrives. */

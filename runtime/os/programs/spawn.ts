@@ -11,7 +11,7 @@ export interface SpawnRequest extends ProgramStart {
   readonly stdio: readonly ("ignore" | "pipe" | number)[];
   /** The path of `file`, if it is known. */
   readonly executable?: string | undefined;
-  /** Takes a fork, so it is for machines without `setpriv`. */
+  /** The user to run as. This needs a fork, so it is used only on machines without `setpriv`. */
   readonly user?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
@@ -27,7 +27,10 @@ export type ForklessSpawn = (request: SpawnRequest) => SpawnedProcess | undefine
 
 let forklessSpawn: ForklessSpawn | undefined;
 
-/** Without this, as in commands, processes are forked. */
+/**
+ * Sets the way to start processes without a fork. Without this call, as in the command line tools, processes are
+ * forked.
+ */
 export function useForklessSpawn(wanted: ForklessSpawn | undefined): void {
   forklessSpawn = wanted;
 }

@@ -31,7 +31,7 @@ interface Account {
 function entryOf(file: string, name: string): string[] {
   if (!USER_NAME.test(name) || !existsSync(file)) return [];
   const lines = readFileSync(file, "utf8").split("\n");
-  return lines.find((one) => one.startsWith(`${name}:`))?.split(":") ?? [];
+  return lines.find((line) => line.startsWith(`${name}:`))?.split(":") ?? [];
 }
 
 export function findAccount(name: string): Account | undefined {
@@ -93,7 +93,8 @@ export function startAs(user: UserIds, start: ProgramStart): ProgramStart & { re
   if (!existsSync(SETPRIV)) return { ...start, user };
 
   const flags = [`--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
-  // The first setpriv still has root's capabilities at its exec, so it would run what the user may not execute.
+  // setpriv runs twice. The first still has root's capabilities at its exec, so it would run a program that the user
+  // may not execute.
   return { file: SETPRIV, args: [...flags, "--", SETPRIV, "--", start.file, ...start.args], env: start.env };
 }
 

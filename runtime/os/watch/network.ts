@@ -28,7 +28,7 @@ export interface InterfaceAddress {
 }
 
 export interface Network {
-  /** Those of the interfaces with a carrier. */
+  /** The addresses of the interfaces with a carrier. */
   readonly addresses: readonly InterfaceAddress[];
   /** False also for an interface that is missing or down. */
   hasCarrier(device: string): boolean;
@@ -48,7 +48,7 @@ function hasCarrier(device: string): boolean {
 
   const calls = systemCalls();
   const socket = openRouteSocket(0);
-  // Unknown is no reason to move anything.
+  // If the kernel cannot be asked, assume a carrier: an unknown state is no reason to move a resource.
   if (calls === undefined || socket < 0) return true;
 
   const message = new Uint8Array(HEADER_BYTES + 4 + NAME_BYTES);

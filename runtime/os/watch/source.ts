@@ -1,5 +1,5 @@
-// A part of the machine's state that the kernel announces changes of. It is open only while somebody listens, and is
-// read once for all listeners.
+// Watches a part of the machine's state, such as its mounts, whose changes the kernel announces. The watch is open only
+// while somebody listens, and each change is read once for all listeners.
 
 export type Cancel = () => void;
 
@@ -28,7 +28,7 @@ export function source<State>({ open, read, delayMs }: SourceSpec<State>): Sourc
     try {
       state = read();
     } catch {
-      // Such as for a lack of descriptors. Polling covers this change.
+      // The read can fail, as for a lack of descriptors. The callers also poll, which covers this change.
       return;
     }
     for (const listener of [...listeners]) if (listeners.has(listener)) listener(state);

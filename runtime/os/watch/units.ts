@@ -21,6 +21,7 @@ function read(): ReadonlySet<string> {
 }
 
 /**
- * The delay also hides the instant between the stop and the start of `systemctl restart`, which a package upgrade runs.
+ * Watches the units that are not stopped. The delay also hides the instant between the stop and the start of `systemctl
+ * restart`, which a package upgrade runs.
  */
 export const watchUnits = source({ open, read, delayMs: 50 });

@@ -1,5 +1,6 @@
-// The spawner's program: starts processes for a node, and relays their input, output and exit. It decides nothing.
-// Arguments: the protocol, the node's pid, and the node's CPU priority (`GrantedPriority`).
+// The program of the spawner: a helper process that starts processes for a busy node (start-queue.ts), and relays their
+// input, output and exit. It decides nothing. Arguments: the protocol, the node's pid, and the node's CPU priority
+// (`GrantedPriority`).
 
 import { closeSync, constants, openSync, readlinkSync } from "node:fs";
 import { Socket } from "node:net";
@@ -16,8 +17,8 @@ import { useForklessSpawn } from "../spawn.ts";
 import { type FromSpawner, type OutputName, PROTOCOL, type ToChild, type ToSpawner } from "./protocol.ts";
 
 /**
- * More than a pipe holds. So much is relayed unasked after the exit, because a busy node may not ask before the output
- * times out.
+ * After a child's exit, this much output is relayed without a request, because a busy node may not ask before the
+ * output times out. It is more than a pipe holds.
  */
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 
@@ -26,7 +27,10 @@ const children = new Map<number, Child>();
 /** Each start is reported before the next can block. */
 const oneAtATime = concurrencyLimit(1);
 
-/** The node keeps this process meanwhile, or the leftover would die of SIGPIPE. */
+/**
+ * Drains a pipe that a program's leftover process still holds. The node is told, so that it keeps the spawner alive:
+ * the leftover process would otherwise die of SIGPIPE.
+ */
 function drainLeftover(pipe: Readable | null): void {
   discardOutput(pipe);
   if (pipe?.destroyed !== false) return;
@@ -38,7 +42,7 @@ function drainLeftover(pipe: Readable | null): void {
 async function spawnForNode(request: ChildRequest): Promise<Child> {
   if (request.role === "program") return await spawnChild(request, drainLeftover);
   if (typeof request.output === "string") return await spawnChild(request);
-  // The very file that the node has opened and checked, whatever its name refers to by now.
+  // Reopen the node's descriptor. That is the file which the node has checked, whatever its name refers to by now.
   const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK;
   const output = openSync(`/proc/${nodePid}/fd/${request.output}`, flags);
   try {

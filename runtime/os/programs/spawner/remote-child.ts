@@ -51,7 +51,7 @@ export class RemoteChild implements Child {
   receive(message: FromChild): void {
     if (message.kind === "written") this.#written(message.failed);
     else if (message.kind === "exited") this.#exit(message.status);
-    // After the streams have passed on what they hold.
+    // Deferred, so that the streams first pass on what they hold.
     else if (message.kind === "finished") setImmediate(this.#finalStatus.resolve, message.status);
     else {
       if (message.bytes !== null) this.#paused.add(message.name);

@@ -10,14 +10,15 @@ import { RemoteChild } from "./remote-child.ts";
 import { NotBegunError, type OnSpawnerEnd, type Spawner, SpawnerLostError } from "./start-queue.ts";
 
 /**
- * Enough to keep it busy during a long turn of the node. Further starts wait in the node, where they can still be
- * aborted.
+ * Enough starts to keep the spawner busy during a long turn of the node's event loop. Further starts wait in the node,
+ * where they can still be aborted.
  */
 const MAX_PENDING_STARTS = 8;
-/** The usual interval of monitors, and a little more. */
+/** An idle spawner ends after this time: the usual interval of monitors, and a little more. */
 const IDLE_MS = 12_000;
 /**
- * A spawn takes milliseconds, unless the file system of its program hangs. Less than the default timeout of operations.
+ * A spawner that reports no start for this long is stuck. A spawn takes milliseconds, unless the file system of its
+ * program hangs. This is less than the default timeout of operations.
  */
 const STUCK_MS = 10_000;
 
@@ -37,7 +38,7 @@ export class SpawnerProcess implements Spawner {
   readonly #stuckTimer: NodeJS.Timeout;
   #state: "starting" | "ready" | "stuck" | "ended" = "starting";
   #lastId = 0;
-  /** It is known not to have begun the pending starts from this id on. */
+  /** The spawner is known not to have begun the pending starts from this id on. */
   #notBegunFrom = Number.POSITIVE_INFINITY;
   /** Pending starts and unfinished programs. Only these keep the node alive. */
   #awaited = 0;
@@ -45,10 +46,10 @@ export class SpawnerProcess implements Spawner {
 
   constructor(onEnd: OnSpawnerEnd, { idleMs = IDLE_MS, stuckMs = STUCK_MS } = {}) {
     this.#onEnd = onEnd;
-    // It protects itself, and passes on to its children what it started with.
+    // The spawner raises its own priority, and gives its children the settings with which it was started.
     const args = [PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"];
     this.#helper = startHelper("spawner", { args }, (message: FromSpawner) => this.#receive(message));
-    // After its last messages have been read.
+    // Deferred, so that the spawner's last messages are read first.
     this.#helper.process.once("exit", (code, signal) => setImmediate(() => this.#end(signal ?? `exit code ${code}`)));
     this.#helper.process.once("error", (error) => this.#end(errorText(error)));
     this.#idleTimer = setTimeout(() => this.#endIfIdle(), idleMs).unref();
@@ -83,7 +84,7 @@ export class SpawnerProcess implements Spawner {
     });
   }
 
-  /** Kills it with the processes that it has not reported yet. */
+  /** Kills the spawner, and the processes that it has started but not reported yet. */
   #kill(): void {
     this.#state = "stuck";
     // Stopped first: it must start no more, but remain the parent by which its unreported children are found.
@@ -92,10 +93,11 @@ export class SpawnerProcess implements Spawner {
     const unreported = allPids().filter(
       (pid) => !reported.has(pid) && processFacts(pid)?.parent === this.#helper.process.pid,
     );
-    // It begins its starts in order, and even a child that has exited stays as a zombie now.
+    // The spawner begins its starts in order, and while it is stopped, even a child that has exited stays as a zombie.
+    // So the number of unreported children tells how many of the pending starts have begun.
     this.#notBegunFrom = [...this.#pending.keys()][unreported.length] ?? Number.POSITIVE_INFINITY;
     for (const pid of unreported) {
-      // It has no group of its own until shortly before its program is loaded.
+      // Signal the pid too: a child has no process group of its own until shortly before its program is loaded.
       trySignal(pid, "SIGKILL");
       killGroup(pid, "SIGKILL");
     }
@@ -150,7 +152,7 @@ export class SpawnerProcess implements Spawner {
     start.resolve(child);
   }
 
-  /** Only a parent learns an exit status, so it stays while one of its services runs. */
+  /** Ends an idle spawner. It stays while one of its services runs, because only a parent learns an exit status. */
   #endIfIdle(): void {
     if (!this.isReady || this.#pending.size > 0 || this.#children.size > 0 || this.#leftoverPipes > 0) return;
     this.#helper.process.kill("SIGKILL");

@@ -6,11 +6,12 @@
 //
 // Fence agents, alert programs and sandboxes bypass the queue, so that they never wait behind resources.
 //
-// A thread would not do: a mark is a limit of the whole process, and a hung thread cannot be killed.
+// A thread would not do: a service inherits its mark (processes/marks.ts) as a resource limit of the whole process, and
+// a hung thread cannot be killed.
 //
-// The node does without a spawner if native calls are missing, if that may not read the node's descriptors, or if an
-// upgrade has changed its protocol or Node.js. If a spawner is killed between starting a program and reporting it, that
-// program runs to its end.
+// The node does without a spawner if native calls are missing, if the spawner may not read the node's descriptors, or
+// if an upgrade has changed its protocol or Node.js. If a spawner is killed between starting a program and reporting
+// it, that program runs to its end.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorText } from "../../errors.ts";
@@ -46,7 +47,10 @@ export interface SpawnerOptions {
 /** So many spawns take about as long as the start of a spawner. A node with fewer resources keeps none. */
 const THRESHOLD = 50;
 const BURST_MS = 5_000;
-/** After a spawner has failed. The cause, such as an upgrade or a lack of memory, is unlikely to go away sooner. */
+/**
+ * The pause after a spawner has failed. The cause, such as an upgrade or a lack of memory, is unlikely to go away
+ * sooner.
+ */
 const RETRY_MS = 60_000;
 
 interface Caller {
@@ -62,7 +66,7 @@ interface QueuedStart extends Caller {
 }
 
 export class StartQueue {
-  /** How many have died or were killed. */
+  /** The number of spawners that have died or were killed. */
   lostSpawners = 0;
   readonly #queue = new Set<QueuedStart>();
   /** Starts that the spawner has got, and whose callers have given up, with their resources. */
@@ -70,7 +74,7 @@ export class StartQueue {
   #options: SpawnerOptions | undefined;
   #spawner: Spawner | undefined;
   #retryAtMs = 0;
-  /** Running or queued. */
+  /** The number of services that run or are queued. */
   #services = 0;
   #burst = { untilMs: 0, programs: 0, programsBefore: 0 };
   #hasSpawnedThisTurn = false;
@@ -187,7 +191,7 @@ export class StartQueue {
     }
   }
 
-  /** Other work gets a turn between two. */
+  /** Spawns in this thread, at most once in each turn of the event loop, so that other work runs in between. */
   #spawnHere({ request }: QueuedStart): Promise<Child> {
     this.#hasSpawnedThisTurn = true;
     setImmediate(() => {
@@ -218,5 +222,5 @@ export class StartQueue {
   }
 }
 
-/** Module state, because the thread that it protects is. */
+/** Module state, because the thread that it protects serves the whole node. */
 export const resourceStarts = new StartQueue();
