@@ -7,10 +7,10 @@ import type { Connection } from "./connection.ts";
 import { ignoring } from "./errors.ts";
 import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
 
-/** The node responds shortly after the request's own timeout at the latest. */
+/** How much longer than a request's timeout the client waits, so that the node can report that timeout itself. */
 const RESPONSE_MARGIN_MS = 10_000;
 
-/** A session, or a node that asks on behalf of one. */
+/** The sender of requests to agents: a client's session, or a node that asks on behalf of a session. */
 export interface AgentCaller {
   readonly who: string;
   call<Method extends "plugin-describe" | "agent-request">(
@@ -22,7 +22,7 @@ export interface AgentCaller {
 
 export type AgentDescription = ApiResult<"plugin-describe">["plugins"][number];
 
-/** `agent` is `ocf:systole:NAME`. Undefined if the connected node cannot load it, or not in time. */
+/** Describes the plugin `ocf:systole:NAME`. Undefined if the connected node cannot load the plugin in time. */
 export async function describeAgent(
   connection: Pick<AgentCaller, "call">,
   agent: string,
@@ -32,7 +32,10 @@ export async function describeAgent(
   return response?.plugins.find(({ problem }) => problem === undefined);
 }
 
-/** A node that is too old or does not respond counts as a refusal, be it the instance's node or the connected one. */
+/**
+ * Calls the agent of one instance. If the instance's node or the connected node is too old or does not respond, the
+ * result is a refusal instead of an error.
+ */
 export async function callAgent(
   session: AgentCaller,
   request: Omit<ApiParams<"agent-request">, "who">,

@@ -14,10 +14,11 @@ import type { Connection } from "./connection.ts";
 import { findPlugin, type Plugin } from "./plugins/catalogue.ts";
 
 const PLUGIN_PREFIX = "systole:";
-/** The same as Pacemaker's tools set. */
+/** The timeouts for agents that are not OCF agents, such as systemd units. Pacemaker's tools set the same values. */
 const SERVICE_TIMEOUTS = { start: "100s", stop: "100s", monitor: "100s" } as const;
 
 export interface Agent {
+  /** The full name, such as `ocf:systole:nginx`. */
   readonly reference: string;
   /** `class`, `provider` and `type`. */
   readonly attributes: Readonly<Record<string, string>>;
@@ -29,7 +30,8 @@ export interface Agent {
 }
 
 /**
- * With `force`, also accepts an agent that is not installed yet. `candidates` stand in for the plugins of their names.
+ * Looks up a resource agent. With `force`, also accepts an agent that is not installed yet. `candidates` are plugins
+ * that are about to be installed; each takes precedence over the installed plugin of its name.
  */
 export async function findAgent(
   connection: Connection,
@@ -53,7 +55,10 @@ export async function findAgent(
   }
 }
 
-/** Takes `pdu`, `fence_ipmilan` or `watchdog`. With `force`, also accepts a device that is not installed yet. */
+/**
+ * Looks up a fence device by a name such as `pdu`, `fence_ipmilan` or `watchdog`. With `force`, also accepts a device
+ * that is not installed yet.
+ */
 export async function findDevice(
   connection: Connection,
   agentName: string,
@@ -88,7 +93,7 @@ export function findAgentOf(connection: Connection, config: Element): Promise<Ag
   return (config.attributes["class"] === "stonith" ? findDevice : findAgent)(connection, agentOf({ config }), true);
 }
 
-/** As opposed to a failure of the connection. */
+/** Whether the node has answered that the agent is missing or invalid, as opposed to a failure of the connection. */
 function isLookupFailure(error: unknown): boolean {
   return error instanceof SystoleError && error.category === "failed";
 }
@@ -108,7 +113,7 @@ async function pluginNamed(
   kind: keyof typeof KIND_TEXTS,
   candidates: readonly Plugin[],
 ): Promise<Plugin> {
-  const candidate = candidates.find((one) => one.kind === kind && one.name === name);
+  const candidate = candidates.find((plugin) => plugin.kind === kind && plugin.name === name);
   if (candidate !== undefined) return candidate;
 
   const { what, others } = KIND_TEXTS[kind];
@@ -126,6 +131,7 @@ async function pluginNamed(
       const names = all.filter((plugin) => plugin.kind === kind).map((plugin) => plugin.name);
       throw missing(didYouMean(name, names));
     });
+
   const found = plugins.find((plugin) => plugin.problem === undefined || plugin.verbs.length > 0);
   if (found !== undefined) return found;
   const problem = plugins[0]?.problem;
@@ -136,10 +142,13 @@ async function pluginNamed(
 export function refuseMissing({ reference, parameters = [] }: Agent, given: ReadonlySet<string>): void {
   const renames = renamesIn(parameters);
   const current = new Set([...given].map((name) => renames.get(name) ?? name));
-  const missing = parameters.filter((one) => one.required && !one.default && !current.has(one.name));
-  // The check of the whole resource reports a misspelt name as such.
-  const unknown = [...given].filter((name) => parameters.every((one) => one.name !== name));
+  const missing = parameters.filter(
+    (parameter) => parameter.required && !parameter.default && !current.has(parameter.name),
+  );
+  // If a missing name is only misspelt, do not refuse here: the check of the whole resource reports the misspelling.
+  const unknown = [...given].filter((name) => parameters.every((parameter) => parameter.name !== name));
   if (missing.length === 0 || missing.some(({ name }) => nearest(name, unknown) !== undefined)) return;
+
   const what = missing.length === 1 ? "one more parameter" : `${missing.length} more parameters`;
   const lines = missing.map(({ name, description, type }) => `${name}=…  ${description || type}`);
   const text = `${reference} needs ${what}. Nothing was changed.`;

@@ -14,7 +14,7 @@ import { type IfMissing, requireSame } from "./existing/compare.ts";
 import { pairMatches } from "./existing/elements.ts";
 import { queryCib, type Session } from "./session.ts";
 
-/** A recipient has 30 seconds, unless the configuration says otherwise. */
+/** The limit for a whole test. Each recipient has 30 seconds, unless the configuration says otherwise. */
 const TEST_TIMEOUT_MS = 120_000;
 
 export interface AlertOptions extends IfMissing {
@@ -23,10 +23,10 @@ export interface AlertOptions extends IfMissing {
   readonly agent: string;
   readonly recipients?: readonly string[];
   readonly parameters?: Pairs;
-  /** Default: all but attributes. */
+  /** The kinds of events to send. Default: all kinds except changes of attributes. */
   readonly kinds?: readonly AlertKind[];
   readonly failuresOnly?: boolean;
-  /** With `failuresOnly`: also the end of an outage, a degradation, a stray copy or a risk. */
+  /** With `failuresOnly`: also sends the end of an outage, a degradation, a stray copy or a problem. */
   readonly outageEnds?: boolean;
   /** Accepts a missing plugin, and unknown or missing parameters. */
   readonly force?: boolean;
@@ -54,6 +54,9 @@ export function createAlert(session: Session, options: AlertOptions): Change {
   });
 }
 
+/**
+ * For `ifMissing`: an empty plan if the alert exists as requested, undefined if it is missing. Throws if it differs.
+ */
 function existingAlert(cib: Element, request: NewAlert): EditPlan | undefined {
   const alert = findAlert(cib, request.id);
   if ("refused" in alert) return undefined;

@@ -14,11 +14,12 @@ import { thisUser } from "./caller.ts";
 import { isLine, isResult, knownPartOf } from "./responses/check.ts";
 import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 
-/** A busy node responds within this; a hung one never does. */
+/** How long to wait for the node's greeting. A busy node responds within this time; a hung node never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
 /**
- * Linux refuses a non-blocking connection while the queue of the socket is full. A node empties it within milliseconds.
+ * The pause after EAGAIN: Linux refuses a non-blocking connection while the socket's backlog is full. A node empties
+ * the backlog within milliseconds.
  */
 const FULL_BACKLOG_RETRY_MS = 10;
 
@@ -200,6 +201,7 @@ class SocketConnection implements Connection {
     options: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
   ): Promise<ApiResult<Method>> {
     if (this.#closeError !== undefined) return Promise.reject(this.#closeError);
+
     const id = this.#nextId++;
     return new Promise<ApiResult<Method>>((resolve, reject) => {
       const timeoutMs = options.timeoutMs;
@@ -215,6 +217,7 @@ class SocketConnection implements Connection {
         options.signal?.removeEventListener("abort", onAbort);
         this.#pending.delete(id);
       };
+
       this.#pending.set(id, {
         reject: (error) => {
           done();
@@ -224,6 +227,8 @@ class SocketConnection implements Connection {
         resolve: (result) => {
           done();
           if (isResult(method, result)) return resolve(result);
+
+          // A newer node may send more than this release knows. Try again with the known part alone.
           const known = knownPartOf(method, result);
           if (isResult(method, known)) resolve(known);
           else {
@@ -232,9 +237,12 @@ class SocketConnection implements Connection {
           }
         },
       });
+
       if (options.signal?.aborted) return onAbort();
       options.signal?.addEventListener("abort", onAbort);
       const level = this.hello.featureLevel === undefined ? {} : { featureLevel: FEATURE_LEVEL };
+
+      // With other requests pending, more may follow in this tick, so the lines are written together.
       writeLine(this.#socket, { id, method, params, ...level }, this.#pending.size > 1);
     });
   }
@@ -244,9 +252,7 @@ class SocketConnection implements Connection {
     return isRejected && (this.hello.featureLevel ?? 0) < FEATURE_LEVEL;
   }
 
-  /**
-   * When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake.
-   */
+  /** Turns a rejection into `node-too-old` if the request is valid in this release: the user has made no mistake. */
   async #withUpgradeHint(error: SystoleError, method: ApiMethod, params: unknown): Promise<SystoleError> {
     const { isParams } = await import("../protocol/control/request-line.ts");
     if (!isParams(method, params)) return error;

@@ -17,14 +17,18 @@ import type { Connection } from "./connection.ts";
 import { type IfMissing, isAsStated, requireSame } from "./existing/compare.ts";
 import { queryCib, type Session } from "./session.ts";
 
-/** With `resource`, only those that name it. */
+/** Lists the constraints. With `resource`, only the constraints that name it. */
 export async function listConstraints(connection: Connection, resource?: string) {
   const { cib } = await queryCib(connection);
   if (resource !== undefined) orThrow(findResource(cib, resource));
   const named = resource === undefined ? undefined : constraintsOn(cib, resource);
   return (childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [])
     .filter(isConstraint)
-    .map((one) => ({ id: one.attributes["id"] ?? "", kind: one.name.replace("rsc_", ""), text: constraintText(one) }))
+    .map((constraint) => ({
+      id: constraint.attributes["id"] ?? "",
+      kind: constraint.name.replace("rsc_", ""),
+      text: constraintText(constraint),
+    }))
     .filter(({ id }) => named === undefined || named.includes(id));
 }
 
@@ -48,12 +52,13 @@ export function createConstraint(
   return change;
 }
 
+/** Waits until the node attributes that a new rule tests have their first values. Built-in ones begin with "#". */
 async function awaitTestedAttributes(session: Session, change: Change, options: WaitOptions): Promise<void> {
   const { edits } = await change.draft();
   const names = edits.flatMap((edit) => (edit.edit === "put" ? attributesReadBy(edit.element) : []));
   if (names.every((name) => name.startsWith("#"))) return;
 
-  // It needs the scheduler, which is slow to load.
+  // Imported on demand, because the module needs the scheduler, which is slow to load.
   const { awaitFirstResults } = await import("./wait/first-results.ts");
   await awaitFirstResults(session, async () => (await change.draft()).after, names, options);
 }

@@ -88,7 +88,10 @@ function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
   ];
 }
 
-/** The scheduler takes what it has not probed for stopped. On a node without a connection, that can last. */
+/**
+ * Notes for resources that are not probed on a remote node. The scheduler assumes that they are stopped, and on a node
+ * without a connection that assumption can last.
+ */
 function unprobedNotes({ nodes, resources }: ClusterStatus, { instances }: ExplainReport): string[] {
   const explained = new Set(instances.map(({ resource }) => baseId(resource)));
   const notesOf = ({ id, unprobedOn, members }: ResourceStatus): string[] =>

@@ -35,6 +35,7 @@ export async function fence(
   try {
     return await sendRequest(session, { request: "fence", node, action }, signal);
   } catch (error) {
+    // A coordinator that is fenced cannot answer. Read the outcome from the fence history instead.
     const isUnanswered = error instanceof SystoleError && error.originalCode === "coordinator-changed";
     const summary = isUnanswered ? await awaitOutcome(newFences, { node, action }, signal) : undefined;
     if (summary === undefined) throw error;
@@ -53,17 +54,21 @@ export async function confirmFenced(session: Session, name: string, options: Fen
   return sendRequest(session, { request: "fence-confirm", node }, options.signal);
 }
 
+/**
+ * Resolves a node's name and asks the operator. `isRemoved`: the action takes the node out of the cluster, so the
+ * operator is warned of what the other nodes lose.
+ */
 async function confirmedNode(
   connection: Connection,
   name: string,
   { confirmNode, onDanger }: FenceOptions,
   isRemoved: boolean,
 ): Promise<string> {
-  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never
-  // means another node.
+  // Try the exact name among the nodes of the configuration file first: the CIB of a new cluster lists no nodes until
+  // it has had quorum, and an exact name must never select another node.
   const report = await queryReport(connection);
   const { cib, nodes } = report;
-  const node = nodes.some((one) => one.name === name) ? name : orThrow(findAnyNode(cib, name)).name;
+  const node = nodes.some((member) => member.name === name) ? name : orThrow(findAnyNode(cib, name)).name;
   if (isRemoved) await warnOfDeparture(connection, report, node, onDanger);
   if (confirmNode && !(await confirmNode(node))) throw refused("not-confirmed", `Nothing was done to ${node}.`);
   return node;

@@ -29,7 +29,10 @@ export function leftOffline(cib: Element): LeftRunning[] {
   return activeServices(cib).filter(({ offline }) => offline);
 }
 
-/** The CIB as the coordinator plans with it: without the connections and fence devices that ended with their member. */
+/**
+ * The CIB as the coordinator plans with it: without the histories of the remote connections and fence devices on
+ * members that are down, because those ended with the member's process.
+ */
 export function withoutEnded(cib: Element): Element {
   const edits = nodeStates(cib)
     .filter(isDown)
@@ -52,7 +55,7 @@ function servicesByNode(cib: Element, servicesOn: (nodeId: string) => string[]):
 }
 
 export function isLeftOn(left: readonly LeftRunning[], resource: string, node: string): boolean {
-  return left.some((one) => one.node === node && one.resources.includes(resource));
+  return left.some((entry) => entry.node === node && entry.resources.includes(resource));
 }
 
 /** "db, web on n1; mail on n3 (offline)" */

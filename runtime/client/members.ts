@@ -8,7 +8,7 @@ import type { Connection } from "./connection.ts";
 import { hasLinks, isAsStated, requireSame } from "./existing/compare.ts";
 import { queryReport, type Session } from "./session.ts";
 
-/** Every node rewrites its configuration file, and may be busy. */
+/** Long, because every node rewrites its configuration file, and may be busy. */
 const CHANGE_TIMEOUT_MS = 60_000;
 
 export async function listMembers(connection: Connection): Promise<ApiResult<"member-list">["nodes"]> {
@@ -20,7 +20,10 @@ export function addMember(session: Session, node: ApiParams<"member-add">["node"
   return session.call("member-add", { who: session.who, node }, { timeoutMs: CHANGE_TIMEOUT_MS });
 }
 
-/** Undefined if it is missing. @throws SystoleError `exists` */
+/**
+ * For `ifMissing`: describes the member if it exists as requested. Undefined if it is missing.
+ * @throws SystoleError `exists`
+ */
 export async function existingMember(connection: Connection, node: ApiParams<"member-add">["node"]) {
   const member = (await listMembers(connection)).find(({ name }) => name === node.name);
   if (member === undefined) return undefined;

@@ -1,5 +1,6 @@
-// Refuses operations that an older node would accept and then never carry out. Unknown requests it refuses itself.
-// A command meets such nodes after its package is installed, until the local node restarts.
+// Refuses operations that a node of an older release would accept and then never carry out. (Requests that it does not
+// know, such a node refuses itself.) A command meets an older node during an upgrade, between the installation of the
+// package and the restart of the local node.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { FEATURES } from "../kernel/release.ts";
@@ -52,8 +53,8 @@ export async function checkOlderNodes(
 }
 
 /**
- * Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*`
- * agent.
+ * Warns of the resources that a node of feature level 1 cannot run. Such a node cannot check a configuration itself,
+ * and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent.
  */
 export function problemsAtLevelOne(each: Element, node: string): Diagnostic[] {
   const { id = "", class: agentClass, provider, type = "" } = each.attributes;

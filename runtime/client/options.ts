@@ -113,12 +113,21 @@ export async function describeOptions(connection: Connection, of: DefaultsOf | "
   const { what, kinds, words } = of === "cluster" ? PROPERTIES : DEFAULTS[of];
   const set = await (of === "cluster" ? getProperties(connection) : getDefaults(connection, of));
   const canonical = name === undefined ? undefined : (words[name]?.same ?? name);
-  const all = Object.entries(words).flatMap(([one, { text, without }]) =>
+  const all = Object.entries(words).flatMap(([option, { text, without }]) =>
     text === undefined
       ? []
-      : [{ name: one, value: set[one] ?? null, default: without ?? null, allowed: kinds[one]?.wanted ?? "", text }],
+      : [
+          {
+            name: option,
+            value: set[option] ?? null,
+            default: without ?? null,
+            allowed: kinds[option]?.wanted ?? "",
+            text,
+          },
+        ],
   );
-  const found = all.filter((one) => canonical === undefined || one.name === canonical);
+  const found = all.filter((option) => canonical === undefined || option.name === canonical);
+
   if (found.length === 0) {
     const ignored = name !== undefined && Object.hasOwn(words, name);
     const hint = didYouMean(name ?? "", Object.keys(words));

@@ -1,5 +1,5 @@
-// Pacemaker's secrets, which belong to a parameter of a resource: their names among the cluster's secrets, and
-// Pacemaker's own files.
+// Supports the secrets of Pacemaker's `cibsecret`, each of which belongs to one parameter of one resource: maps them to
+// names among the cluster's secrets, and reads and writes Pacemaker's files.
 
 import { createHash } from "node:crypto";
 import { mkdir } from "node:fs/promises";
@@ -47,7 +47,7 @@ export async function readPacemakerSecret(
   return await readPacemakerFile(pathOf(secret, directory));
 }
 
-/** Why Pacemaker would read another value from its file, if so. Never quotes the value. */
+/** Why Pacemaker would not read this value back unchanged from its file, if so. Never quotes the value. */
 export function pacemakerSecretFault(value: string): string | undefined {
   if (value === "") return "it is empty";
   if (/[\n\0]/.test(value)) return "it has a line break or a null character";

@@ -6,11 +6,11 @@ import { hasCode } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
-/** A quiet cluster of usual size is assessed within half of this. */
+/** How long to wait for the assessment. A quiet cluster of usual size is assessed within half of this time. */
 const ASSESSMENT_WAIT_MS = 3_000;
 const ASSESSMENT_POLL_MS = 250;
 
-/** Has no events: `subscribe` delivers those. */
+/** The cluster's status, without events: `subscribe` delivers those. */
 export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<ClusterStatus> {
   try {
     const status = await connection.call("overview", {}, { timeoutMs });
@@ -25,7 +25,8 @@ export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEO
 }
 
 /**
- * Waits a moment for an assessment that is due, so that a change does not hide a fault from the check that follows it.
+ * Waits a moment until the cluster's assessment is current. Otherwise a check right after a change would miss the
+ * problems that the assessment finds.
  */
 export async function withAssessment(connection: Connection, first: ClusterStatus): Promise<ClusterStatus> {
   const untilMs = performance.now() + ASSESSMENT_WAIT_MS;

@@ -4,9 +4,12 @@ import { isRecord } from "../kernel/objects.ts";
 
 type Clean = (text: string) => string;
 
-/** Members that hold sentences, or lists of them. Names and codes stay whole, even where a password equals one. */
+/**
+ * The names of the JSON members that hold sentences, or lists of them. Names and codes are not redacted, even where a
+ * password equals one of them.
+ */
 const FREE_TEXT = /^(?:text|reason|what|why|error|lastDrop|problems?|\w+Problems?)$/;
-/** The same within a problem. Elsewhere, `cause` is a code. */
+/** The members that hold sentences within a problem. Elsewhere, `cause` is a code. */
 const PROBLEM_TEXT = new RegExp(`${FREE_TEXT.source}|^(?:title|message|cause|fix)$`);
 
 /** A copy of an answer with its sentences redacted. A CIB in it has its own redaction, and is passed on as it is. */

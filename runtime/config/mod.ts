@@ -17,7 +17,7 @@ export type AgentName = keyof Agents | ForeignAgent;
 export type DeviceName = keyof Devices | `fence_${string}`;
 type ParametersOf<Name, Known> =
   Name extends PinnedPlugin<string, infer Parameters> ? Parameters : Name extends keyof Known ? Known[Name] : Values;
-/** Parameters are optional if none is required. */
+/** The remaining arguments of `resource` and `fenceDevice`. `parameters` is optional if the agent requires none. */
 type Rest<Parameters, Options> =
   Record<never, never> extends Parameters
     ? [parameters?: Parameters, options?: Options]
@@ -152,7 +152,10 @@ type Written<Schema> = Schema extends { readonly enum: readonly (infer Choice)[]
       : Schema extends { readonly type: "string" | "array" | "object" }
         ? string
         : Value;
-/** A packed plugin declares them. In the types of a plugin's source, defaults do not show, so all count as optional. */
+/**
+ * The parameters of a plugin's type. A packed plugin declares them exactly. The types of a plugin's source do not show
+ * defaults, so there all parameters count as optional.
+ */
 type ParametersIn<Plugin> = Plugin extends { readonly parameters: infer Declared }
   ? Declared
   : Plugin extends { readonly spec: { readonly parameters: { readonly properties: infer Schemas } } }
@@ -170,6 +173,7 @@ export interface Configuration {
 
 /** The caller's source position, for error messages. */
 function sourcePosition(): { readonly at?: string } {
+  // Line 3 of the stack, after its heading, this function and the builder that has called it, is the user's file.
   const caller = new Error().stack?.split("\n")[3] ?? "";
   const at = /:(\d+:\d+)\)?$/.exec(caller)?.[1];
   return at === undefined ? {} : { at };
@@ -195,7 +199,8 @@ export function plugin<Plugin extends { readonly kind: string } = { readonly kin
 }
 
 /**
- * The members that name the agent of a part, as `key`. A pinned plugin goes along, so that it need not be listed too.
+ * The members that name a part's agent: its name under `key`, and for a pinned plugin also the pin, so that the plugin
+ * need not be listed under `plugins`.
  */
 function named(key: string, agent: string | PinnedPlugin): object {
   return typeof agent === "object" ? { [key]: agent.name, plugin: agent } : { [key]: agent };
@@ -313,7 +318,10 @@ export function element<const Id extends string = never, Inner extends string = 
 type RelationVerb = "with" | "apart-from" | "before" | "after";
 type LocationVerb = "prefers" | "avoids" | "last-resort-on" | "never-on" | "only-on" | "with-ticket" | "rule";
 type Action = "start" | "stop" | "promote" | "demote";
-/** The first seven words. Resources occur only there, and a long rule would exceed the compiler's recursion limit. */
+/**
+ * The first seven words of a constraint, which the types below check at compile time. Resources occur only there, and a
+ * long rule would exceed the compiler's recursion limit.
+ */
 type Head<Text extends string, Words extends string[] = []> = Words["length"] extends 7
   ? Words
   : Text extends `${infer Word} ${infer Rest}`
@@ -324,11 +332,13 @@ type Head<Text extends string, Words extends string[] = []> = Words["length"] ex
 interface ConstraintError<Why extends string> {
   readonly problem: Why;
 }
+/** The words without a leading role ("promoted") or action ("start of"). */
 type Bare<Words> = Words extends ["promoted" | "unpromoted", ...infer Rest]
   ? Rest
   : Words extends [Action, "of", ...infer Rest]
     ? Rest
     : Words;
+/** `unknown`, which accepts anything, if the first word is the id of a resource; otherwise an error. */
 type Known<Words, Id extends string> = Words extends [infer Who extends string, ...unknown[]]
   ? string extends Who
     ? unknown

@@ -33,7 +33,7 @@ export type ConfigurationResult =
   | { readonly packed: string }
   | { readonly problem: string; readonly stack: string };
 
-/** Messages from the sandbox are limited in size. */
+/** A longer result is compressed, because messages from the sandbox are limited in size. */
 const MAX_PLAIN_CHARACTERS = 100_000;
 /** Safely below the engine's limit for the arguments of one call. */
 const MAXIMUM_ARGUMENTS = 8_192;

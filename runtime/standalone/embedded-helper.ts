@@ -1,5 +1,5 @@
-// Starts the file helper of an exported agent, which is one script. The build puts this in place of
-// os/processes/helpers.ts.
+// Starts the file helper process for an exported agent. Such an agent is a single script, so the helper's source is
+// embedded in it. The build puts this module in place of os/processes/helpers.ts.
 
 import { Socket } from "node:net";
 import { CHANNEL_DESCRIPTOR, openChannel } from "../os/processes/helper-channel.ts";

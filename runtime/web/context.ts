@@ -19,7 +19,7 @@ export interface Client {
   readonly address: string;
 }
 
-/** For the guards in front of them, which need the connection. */
+/** The environment of the guards in front of those routes, which also need the HTTP connection. */
 export interface ServerEnv {
   Bindings: HttpBindings;
   Variables: ApiEnv["Variables"] & { client: Client };

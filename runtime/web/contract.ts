@@ -27,7 +27,10 @@ export interface Snapshot {
   readonly status: ClusterStatus;
   readonly states: States;
   readonly health: Health;
-  /** The most severe, first; `health.problems` counts all. A `failover-at-risk` has its own code in `faultCode`. */
+  /**
+   * The most severe problems, worst first; `health.problems` counts all. A problem that is shown under the common code
+   * `failover-at-risk` has its specific code in `faultCode`.
+   */
   readonly problems: readonly (Problem & { readonly faultCode?: string })[];
   readonly replication: readonly Replication[];
 }

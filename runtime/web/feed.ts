@@ -11,7 +11,7 @@ import { Follower, type FollowerSink } from "./feed/follower.ts";
 import { type Audience, connectAs } from "./feed/node-connection.ts";
 import { QueryPool } from "./query-threads/pool.ts";
 
-/** The page's watchdog (runtime/console/data/watchdog.ts) expects this. */
+/** The page's watchdog (runtime/console/data/watchdog.ts) expects a ping at this interval. */
 const PING_INTERVAL_MS = 1_000;
 
 interface FeedOptions extends Audience {
@@ -19,7 +19,10 @@ interface FeedOptions extends Audience {
   readonly queries?: QueryPool;
 }
 
-/** One feed for each audience, because ACLs and roles show each another cluster. They share the query threads. */
+/**
+ * One feed for each audience (ACL user and role), because each may see a different part of the cluster. The feeds share
+ * the query threads.
+ */
 export class Feeds {
   readonly #sockets: readonly string[];
   readonly #demo: DemoControls | undefined;
@@ -44,7 +47,7 @@ export class Feeds {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#all.values(), this.#queries].map((one) => one.close()));
+    await Promise.all([...this.#all.values(), this.#queries].map((part) => part.close()));
   }
 }
 

@@ -8,7 +8,7 @@ import { closed } from "../model/values/schema.ts";
 import type { ApiEnv } from "./context.ts";
 import { checkedInput } from "./input.ts";
 
-/** Of each instance on each node. */
+/** The number of lines for each instance on each node. */
 const LINES = 200;
 
 const requestSchema = closed({ resource: Type.String({ minLength: 1, maxLength: 256 }) });

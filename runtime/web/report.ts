@@ -1,4 +1,5 @@
-// Writes the console as one file: its page, with the answers to the queries that its views ask first.
+// Writes the HTML report: the console as one self-contained file, with the answers to the queries that its views ask
+// first.
 
 import { createHash } from "node:crypto";
 import type { Connection } from "../client/connection.ts";
@@ -16,7 +17,10 @@ import { readSnapshot } from "./snapshot.ts";
 const MAX_EVENT_PAGES = 20;
 const MAX_INCIDENTS = 50;
 const MAX_DIFFS = 20;
-/** Each resource's page takes a run of the scheduler over all resources. This bounds the product of both numbers. */
+/**
+ * Each resource's page takes a run of the scheduler over all resources. This limits the number of pages multiplied by
+ * the number of resources.
+ */
 const RESOURCE_PAGE_BUDGET = 20_000;
 
 const OVERVIEWS = [
@@ -104,7 +108,7 @@ function isDown({ members, activities, disabled }: ResourceStatus): boolean {
 
 /** All resources with their members, the failed and stopped ones first. */
 function byUrgency(resources: readonly ResourceStatus[]): ResourceStatus[] {
-  const urgency = (one: ResourceStatus): number => (one.failed ? 2 : Number(isDown(one)));
+  const urgency = (resource: ResourceStatus): number => (resource.failed ? 2 : Number(isDown(resource)));
   return resources.flatMap(withMembers).sort((a, b) => urgency(b) - urgency(a));
 }
 
@@ -114,7 +118,7 @@ async function readHistory(cluster: Cluster, time: ReportTime): Promise<QueryRes
     const untilEpochMs = history.olderEpochMs;
     if (untilEpochMs === undefined || untilEpochMs < time.sinceEpochMs) break;
     const older = await QUERIES.events.run(cluster, { untilEpochMs });
-    // Two pages share a millisecond.
+    // Two pages overlap in one millisecond, so keep those events only once.
     history = {
       ...older,
       events: [...history.events.filter(({ epochMs }) => epochMs > untilEpochMs), ...older.events],

@@ -107,8 +107,8 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
   const sessions = new Sessions({ findToken: (id) => tokens.find(id), epochMs, nowMs, log });
 
   const app = new Hono<ServerEnv>();
-  // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a
-  // node.
+  // Create the feeds only after the port is open, so that a server that cannot start never connects to a node. No
+  // request can arrive before the routes are added, because that happens in the same turn of the event loop.
   const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
   const certificate = tls && new X509Certificate(tls.cert);
   const feeds = new Feeds(options.sockets, options.demo);

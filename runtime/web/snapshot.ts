@@ -22,7 +22,7 @@ export async function readSnapshot(cluster: Cluster): Promise<Snapshot> {
 export function snapshotOf(read: ClusterStatus): Snapshot {
   const status = { ...read, nodes: read.nodes.map(withRedactedAttributes) };
   const states = statesOf(status);
-  // The console lists overrides apart, as left behind.
+  // Overrides, such as moves and maintenance, are left out here, because the console lists them separately.
   const problems = problemsOf(status).filter(({ code }) => code !== "override");
   return {
     status,

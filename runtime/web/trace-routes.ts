@@ -14,7 +14,7 @@ import type { ApiEnv } from "./context.ts";
 import type { Feed } from "./feed.ts";
 import { checkedInput } from "./input.ts";
 
-/** Each poll takes one of the node's connections. */
+/** Few polls run at once, because each takes one of the node's connections. */
 const MAX_POLLS = 4;
 /** The node responds within 5 s, even without calls. */
 const POLL_TIMEOUT_MS = 15_000;

@@ -1,4 +1,4 @@
-// Collects a backup from a running node, and tells what it lacks.
+// Collects a backup from a running node, and reports what the backup lacks.
 
 import { resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -14,11 +14,11 @@ import { type BackupKeys, encryptKeys } from "./encryption.ts";
 import { writeBackup } from "./file.ts";
 import { type BackupSummary, summarize } from "./summary.ts";
 
-/** A response holds a whole CIB and its history, or waits for other members. */
+/** Long, because a response holds a whole CIB and its history, or waits for other members. */
 const TIMEOUT = { timeoutMs: 60_000 };
-/** Whoever has the file can guess without limit. */
+/** Short passphrases are refused, because anyone who has the file can try passphrases without limit. */
 const MIN_PASSPHRASE_CHARACTERS = 12;
-/** Half of what a backup may have, so that plugins never prevent one. */
+/** The room for plugin code: half of the size limit of a backup, so that plugins never make a backup too large. */
 const MAX_BUNDLE_CHARACTERS = 128 * 1024 * 1024;
 
 export interface BackupSession extends Pick<Session, "who" | "call"> {
@@ -27,7 +27,7 @@ export interface BackupSession extends Pick<Session, "who" | "call"> {
 
 export interface BackupOptions {
   readonly overwrite?: boolean;
-  /** Includes the cluster key, the secrets and the keys of remote nodes, encrypted with it. Needs root. */
+  /** Includes the cluster key, the secrets and the keys of remote nodes, encrypted with this passphrase. Needs root. */
   readonly passphrase?: string;
 }
 
@@ -35,17 +35,19 @@ export interface BackupResult extends BackupSummary {
   /** If false, the node had no quorum, and newer changes may exist elsewhere. */
   readonly primary: boolean;
   readonly hasKeys: boolean;
-  /** False if the node runs an older release, or its file is invalid. */
+  /**
+   * Whether the node's configuration file is included. False if the node runs an older release, or the file is invalid.
+   */
   readonly hasNodeFile: boolean;
   /** A key change was under way, so the cluster may end up with another key. */
   readonly isKeyChanging: boolean;
-  /** The secrets whose values it lacks. */
+  /** The secrets whose values the backup lacks. */
   readonly omittedSecrets: readonly string[];
-  /** The remote nodes whose keys it lacks. */
+  /** The remote nodes whose keys the backup lacks. */
   readonly omittedRemoteKeys: readonly string[];
-  /** The added plugins whose code it lacks. */
+  /** The added plugins whose code the backup lacks. */
   readonly omittedPlugins: readonly string[];
-  /** The keys of the node's file whose values it lacks. */
+  /** The settings of the node's configuration file whose values the backup lacks. */
   readonly omittedSettings: readonly string[];
 }
 
@@ -95,7 +97,10 @@ function ignoreOlderNode(error: unknown): undefined {
   throw error;
 }
 
-/** By digest. The versions for a rollback come last, in case not all fit. */
+/**
+ * Fetches the code of the added plugins, in base64, by digest. Previous versions, which only a rollback needs, are
+ * fetched last in case not everything fits.
+ */
 async function fetchBundles(session: BackupSession, cib: Element): Promise<ReadonlyMap<string, string>> {
   const { digestOf } = await import("../../plugin-host/bundling.ts");
   const { plugins } = readPluginLock(cib);
@@ -105,6 +110,8 @@ async function fetchBundles(session: BackupSession, cib: Element): Promise<Reado
   let freeCharacters = MAX_BUNDLE_CHARACTERS;
   for (const sha512 of new Set(versions.map((version) => version.sha512))) {
     const { bytes } = (await session.call("backup-plugin", { sha512 }, TIMEOUT).catch(ignoreOlderNode)) ?? {};
+
+    // Skip a bundle that the node lacks, that does not fit, or that is damaged.
     if (bytes === undefined || bytes.length > freeCharacters || digestOf(Buffer.from(bytes, "base64")) !== sha512)
       continue;
 

@@ -11,7 +11,10 @@ import type { Infer } from "../../services/wire/fields.ts";
 
 const CIPHER = "aes-256-gcm";
 const BYTES = { key: 32, salt: 16, nonce: 12, tag: 16 } as const;
-/** The base-2 logarithm of scrypt's N. This takes 128 MiB, and a file can demand at most twice that. */
+/**
+ * The base-2 logarithm of scrypt's N. At this cost scrypt takes 128 MiB. A backup file may specify at most twice that
+ * memory.
+ */
 const COST = 17;
 const MAX_MEMORY_BYTES = 300 * 1024 * 1024;
 
@@ -39,6 +42,7 @@ function deriveKey(passphrase: string, salt: Buffer, cost: number): Promise<Buff
   );
 }
 
+/** `rest` is the unencrypted part of the backup, which is authenticated together with the keys. */
 export async function encryptKeys(keys: BackupKeys, rest: object, passphrase: string, cost = COST): Promise<Encrypted> {
   const salt = randomBytes(BYTES.salt);
   const nonce = randomBytes(BYTES.nonce);

@@ -1,5 +1,6 @@
-// The backup file. It has two lines of JSON: format, version and the checksum of the second line; then the content.
-// Version 1 has only the store. Passwords in parameters are not encrypted, so the file's mode is 0600.
+// Reads and writes the backup file. It has two lines of JSON: a head with the format, its version and the checksum of
+// the second line; then the content. Version 1 has only the store (the CIB and its history). Passwords in parameters
+// are not encrypted, so the file's mode is 0600.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -36,7 +37,7 @@ const bodyCheck = Compile(bodySchema);
 
 export type Backup = Infer<typeof bodySchema>;
 
-/** The backup of an older node stays readable for its own release. */
+/** The lowest format version that can hold the backup, so that an older node's release can still read its backups. */
 function formatVersionOf({ settings, bundles, encrypted }: Backup): number {
   return (settings ?? bundles ?? encrypted) === undefined ? 1 : NEWEST_VERSION;
 }
@@ -84,10 +85,12 @@ export async function readBackup(file: string): Promise<Backup> {
       `${file} is not a backup of Systole. Give a file that "systole backup" wrote.`,
     );
   }
+
   if (head.version > NEWEST_VERSION) {
     const text = `${file} has version ${head.version} of the backup format and this release knows ${NEWEST_VERSION}. Restore it with the release that wrote it.`;
     throw new SystoleError("backup-version", text);
   }
+
   const value = tryParseJson(body);
   const isIntact = checksum(body) === head.sha256 && rest.join("") === "";
   if (!isIntact || !bodyCheck.Check(value) || formatVersionOf(value) !== head.version) {

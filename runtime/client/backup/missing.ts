@@ -25,7 +25,10 @@ export interface Missing {
   readonly text: string;
   /** Words in capitals are placeholders. */
   readonly command: string;
-  /** `after-start`: once for the whole cluster, and only if no other node has it. */
+  /**
+   * When to run the command. An `after-start` command is run once for the whole cluster, and only if no other node has
+   * the item.
+   */
   readonly when: "before-start" | "after-start";
 }
 
@@ -65,6 +68,10 @@ function missingKey({ config: { keyFile } }: Target, { settings }: Backup): Item
   return [{ kind: "key", name: keyFile, text, command: shellWords("install", "-D", "-m", "600", "SOURCE", keyFile) }];
 }
 
+/**
+ * The generation file tells a node's current machine from the machines that it has replaced. The file is reported if
+ * its number is lower than the roster requires.
+ */
 function missingGeneration({ config: { file, self } }: Target, cibs: readonly Element[]): Item[] {
   const rosters = cibs.flatMap((cib) => rosterOf(cib) ?? []);
   const needed = Math.max(0, ...rosters.map((roster) => replacementOf(roster, self.id)?.generation ?? 0));
@@ -118,6 +125,7 @@ function installedPackage(name: string, directory: string): string | undefined {
   return dirname(directory) === directory ? undefined : installedPackage(name, dirname(directory));
 }
 
+/** The files and environment variables that `secret:file:` and `secret:env:` values refer to. */
 function missingReferences({ content }: Target, cib: Element): Item[] {
   const values = [...new Set([...textsIn([...passedValues(content).values()]), ...valuesBelow(cib, "")])];
   const paths = values.flatMap((value) => referencedFile(value) ?? []);
@@ -134,7 +142,7 @@ function missingReferences({ content }: Target, cib: Element): Item[] {
   ];
 }
 
-/** Pacemaker's `lrm://` is given as a reference to its file. */
+/** All `value` attributes in and below an element. Pacemaker's `lrm://` is returned as a reference to its file. */
 function valuesBelow({ name: tag, attributes, children }: Element, resource: string): string[] {
   const { id = "", name = "", value } = attributes;
   if (value === PACEMAKER_SECRET) return [`secret:file:${join(PACEMAKER_SECRETS_DIRECTORY, resource, name)}`];
@@ -158,7 +166,7 @@ async function missingSecrets({ config: { stateDirectory } }: Target, cib: Eleme
   const secrets = [...secretUsers(cib).keys()].filter(
     (name) => !files.isDurable(secretRecords(cib).get(name)?.revision ?? ""),
   );
-  // A replica gets a new key when its container starts.
+  // Bundles are left out, because a replica gets a new key when its container starts.
   const remotes = [...remoteNodes(cib).values()].filter(({ name, kind }) => {
     const record = remoteKeyRecords(cib).get(name);
     return kind !== "bundle" && record !== undefined && !files.isDurable(record.revision);

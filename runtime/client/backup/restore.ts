@@ -25,7 +25,10 @@ export interface RestoreOptions {
   readonly otherCluster?: boolean;
   /** The node that this machine is. Its configuration file is written if it is missing. */
   readonly node?: string;
-  /** Decrypts the keys and secrets. A backup that has none is refused, because nothing authenticates it. */
+  /**
+   * Decrypts the keys and secrets. With a passphrase, a backup without an encrypted part is refused, because nothing
+   * authenticates such a backup.
+   */
   readonly passphrase?: string;
   /** Leave the encrypted part out. */
   readonly withoutKeys?: boolean;
@@ -33,7 +36,7 @@ export interface RestoreOptions {
 
 export interface RestoreSummary extends BackupSummary {
   readonly restoredNode: string;
-  /** Where its previous state went. */
+  /** The path to which the node's previous state was moved. */
   readonly aside?: string;
   /** The files that were created, besides the store. */
   readonly written: readonly string[];
@@ -49,7 +52,7 @@ export interface RestoreSummary extends BackupSummary {
   readonly missingPlugins: readonly string[];
 }
 
-/** Creates the store of the node that `configFile` describes, and those of its other files that are missing. */
+/** Creates the store of the node that `configFile` describes, and any other file of the node that is missing. */
 export async function restore(file: string, configFile: string, options: RestoreOptions = {}): Promise<RestoreSummary> {
   const { overwrite = false, otherCluster = false, node } = options;
   if (node === undefined && !existsSync(configFile)) {
@@ -98,7 +101,10 @@ export async function restore(file: string, configFile: string, options: Restore
   };
 }
 
-/** @throws SystoleError `backup-passphrase` */
+/**
+ * Decrypts the backup's keys. Undefined if it has none, or they are to be left out.
+ * @throws SystoleError `backup-passphrase`
+ */
 async function unlock(
   file: string,
   { encrypted, ...rest }: Backup,
@@ -117,7 +123,10 @@ async function unlock(
   return keys;
 }
 
-/** @throws SystoleError `backup-invalid` */
+/**
+ * The files for the code of the backup's plugins, each verified against the plugin lock.
+ * @throws SystoleError `backup-invalid`
+ */
 async function bundleFiles(
   file: string,
   { snapshot, bundles = [] }: Backup,
@@ -140,7 +149,10 @@ async function bundleFiles(
   });
 }
 
-/** A cluster with another name must not be able to command the machines of the original. */
+/**
+ * The files for the secrets and the cluster key. A cluster with another name gets only the secrets, without the cluster
+ * key and the remote nodes' keys: it must not be able to command the machines of the original.
+ */
 function keyFiles({ clusterKey, secrets }: BackupKeys, backup: Backup, config: NodeConfig): RestoredFile[] {
   const isSameCluster = backup.cluster === config.cluster;
   const files = secrets
@@ -152,7 +164,11 @@ function keyFiles({ clusterKey, secrets }: BackupKeys, backup: Backup, config: N
   return isSameCluster ? [...files, { path: config.keyFile, content: `${clusterKey}\n` }] : files;
 }
 
-/** A machine with a store, or with the node's former addresses, may be the replaced one, which must stay shut out. */
+/**
+ * The generation file, if the node's machine was ever replaced: the file marks this machine as the replacement. A
+ * machine that has a store, or the node's former addresses, gets no such file. It may be the replaced machine, which
+ * must stay shut out.
+ */
 function generationFiles({ snapshot }: Backup, { self, file }: NodeConfig, hasStore: boolean): RestoredFile[] {
   const roster = rosterOf(snapshot.cib);
   const replacement = roster && replacementOf(roster, self.id);

@@ -29,7 +29,10 @@ export function existingTarget(path: string, node: string | undefined): Target {
   throw refused("file-exists", text);
 }
 
-/** The file of the backup's node, with the roster's nodes, and adapted as for a joining machine. */
+/**
+ * Builds the configuration file for `node` from the file in the backup. The list of nodes comes from the backup's
+ * roster; paths and devices are adapted as for a machine that joins.
+ */
 export function newTarget(path: string, node: string, backup: Backup, keys: BackupKeys | undefined): Target {
   const saved = keys?.nodeFile ?? backup.settings?.content;
   if (saved === undefined) {
@@ -61,7 +64,10 @@ export function missingAddresses({ links }: NodeConfig["self"]): string[] {
   return links.flatMap(({ address }) => (address.startsWith("127.") || isLocalAddress(address) ? [] : address));
 }
 
-/** A machine without any node's address passes, because its network may be configured later. */
+/**
+ * Refuses if this machine has an address of another node and none of the node that is restored. A machine without any
+ * node's address passes, because its network may be configured later.
+ */
 function refuseOtherMachine({ self, nodes, file }: NodeConfig): void {
   const isHere = (node: NodeConfig["self"]) => missingAddresses(node).length < node.links.length;
   const owner = nodes.find(isHere)?.name;
@@ -71,7 +77,7 @@ function refuseOtherMachine({ self, nodes, file }: NodeConfig): void {
   throw new SystoleError("address-missing", text);
 }
 
-/** The keys of plugin signatures are not read, because they may be among what is missing. */
+/** Parses a node's file without loading the keys for plugin signatures, which may not be on this machine yet. */
 function parse(text: string, path: string): Pick<Target, "text" | "content" | "config"> {
   const content = parseConfigFile(text, path);
   return { text, content, config: parseConfig(JSON.stringify({ ...content, pluginSignatures: undefined }), path) };

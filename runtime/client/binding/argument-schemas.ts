@@ -1,4 +1,5 @@
-// The schemas from which the library's operations compose their signatures. They get them from a `Binder`.
+// Schemas for the arguments of the library's operations. An operation receives them as members of a `Binder`, and
+// composes its signature from them.
 
 import * as Type from "typebox";
 import { quorumModeSchema } from "../../model/records/quorum.ts";
@@ -16,7 +17,7 @@ export const flag = Type.Boolean();
 export const callback = Type.Function([], Type.Unknown());
 export const signal = Type.Unsafe<AbortSignal>({ type: "object", required: ["aborted"] });
 
-/** A schema takes a Promise (a forgotten `await`) or a Map for an object without members. */
+/** Accepts only plain objects. An object schema alone would take a Promise (a forgotten `await`) or a Map for `{}`. */
 function plain<S extends Type.TSchema>(schema: S) {
   const isPlain = (value: unknown): boolean => Object.prototype.toString.call(value) === "[object Object]";
   return Type.Refine(schema, isPlain, () => "must be a plain object");
@@ -31,7 +32,10 @@ export function options<P extends Type.TProperties>(members: P) {
   return optional(closed(members));
 }
 
-/** No member may be undefined: an unset variable would widen a selection, or turn a move into a ban. */
+/**
+ * Like `closed`, but no member may be explicitly undefined: a caller's unset variable would widen a selection, or turn
+ * a move into a ban.
+ */
 export function strict<P extends Type.TProperties>(members: P) {
   return Type.Refine(
     closed(members),

@@ -42,6 +42,7 @@ function withChecks<Method extends (...args: never) => unknown>(
   return new Proxy(method, { apply: (_method, _this, args) => invoke(args) });
 }
 
+/** If an operation returns a `Change`, adds the check of options to its `apply`. */
 function checkChange(result: unknown): unknown {
   if (result instanceof Change) checkApplyOptions(result);
   return result;
@@ -54,10 +55,13 @@ function validate(usage: string, schemas: readonly TSchema[], args: readonly unk
   for (const [index, schema] of schemas.entries()) {
     if (args[index] === undefined && IsOptional(schema)) continue;
     if (index >= args.length) throw fail(`${names[index]} is missing`);
+
     const [isValid, errors] = Errors(schema, args[index]);
     if (isValid) continue;
     // Of the alternatives of a union, the one that matched furthest has the most specific error.
     const [error] = errors.toSorted((a, b) => b.instancePath.split("/").length - a.instancePath.split("/").length);
+
+    // An unknown member fails the schema `false` of `additionalProperties`, which has the keyword "boolean".
     const problem = error?.keyword === "boolean" ? "is unknown" : error?.message;
     throw fail(`${names[index]}${error?.instancePath.replaceAll("/", ".")} ${problem}`);
   }

@@ -21,6 +21,7 @@ import type { Check, CibPair } from "./types.ts";
 /** The node has to start the plugins that are not running yet. */
 const CHECK_TIMEOUT_MS = 60_000;
 
+/** The codes of the problems that concern how a resource is cloned. */
 const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned", "not-promotable"]);
 
 interface CheckOptions {
@@ -33,12 +34,19 @@ interface CheckOptions {
   readonly format?: (problem: Diagnostic<string>) => string;
 }
 
-/** The text of a clone's problem names the resource, and stays the same when that joins or leaves a group. */
+/**
+ * Identifies a problem across a change. A clone's problem is identified by its text without its path, because the path
+ * changes when the resource joins or leaves a group.
+ */
 function keyOf(problem: Diagnostic<string>): string {
   return OF_CLONES.has(problem.code) ? problem.text : problemText(problem);
 }
 
-/** Returns the warnings. @throws SystoleError for new problems that would stop a resource or keep it from starting */
+/**
+ * Checks the configuration `next` against the agents, and returns the warnings. Problems that `running` has too never
+ * cause a refusal.
+ * @throws SystoleError for new problems that would stop a resource or keep it from starting
+ */
 export async function refuseUnusable(
   connection: Connection,
   next: Element,
@@ -85,6 +93,7 @@ function refusal(code: string, text: string, details: readonly string[] = []): S
     : invalidData({ relayed: code }, text, details);
 }
 
+/** The check for a change of single elements, such as the creation or update of a resource. */
 export function checkAgents(connection: Connection, force: boolean, format = problemText): Check {
   return async (now, next) => {
     const [running, configuration] = [now, next].map((cib) => childNamed(cib, "configuration"));
@@ -94,7 +103,10 @@ export function checkAgents(connection: Connection, force: boolean, format = pro
   };
 }
 
-/** For changes that only rearrange resources: the paths of their other problems change, but those are not new. */
+/**
+ * The check for changes that only rearrange resources. It looks only at problems of clones: the other problems of a
+ * moved resource get another path, and would wrongly count as new.
+ */
 export function checkClones(connection: Connection): Check {
   return async (now, next) => {
     const ofClones = async (cib: Element): Promise<readonly Diagnostic<string>[]> => {
@@ -111,7 +123,10 @@ export function checkClones(connection: Connection): Check {
   };
 }
 
-/** For changes of properties. Only the node knows the detection timeout that the watchdog's must allow for. */
+/**
+ * Warns if a change of properties makes the watchdog timeout too short. The node is asked, because only it knows the
+ * detection timeout that the watchdog timeout must allow for.
+ */
 export async function timeoutWarnings(connection: Connection, { before, after }: CibPair): Promise<Problem[]> {
   const [old, wanted] = [before, after].map((cib) => watchdogUse(cib));
   const configuration = childNamed(after, "configuration");
@@ -142,12 +157,13 @@ function namesOf({ attributes: { id = "", name }, children }: Element, ids: Read
 
 /** Refuses placeholders that would overwrite real passwords. A file from a report or from a read-only user has them. */
 export function refuseRedacted(changes: readonly CibChange[], file: string): void {
-  // Only a whole value is restored.
+  // `secret:kept` is replaced by the cluster's value only where it is the whole value.
   if (setsValue(changes, (value) => value !== KEPT_SECRET && value.includes(KEPT_SECRET))) {
     const text = `Nothing was changed: ${file} has ${KEPT_SECRET} inside a longer value, but it can only stand for a whole, unchanged value. Write the whole value with its password, or put that value into a file on every node and name the file: secret:file:/etc/systole/NAME`;
     throw invalidData("secrets-missing", text);
   }
-  // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
+  // The asterisks of redaction count also inside a value, as in `--password ******`. A longer row of asterisks is the
+  // user's own text.
   if (!setsValue(changes, (value) => value.split(/[^*]+/).includes(BLOT))) return;
   const text = `Nothing was changed: ${file} has "${BLOT}" instead of secrets. Use a file that root has written with "systole cib query", or write the secrets into this one.`;
   throw invalidData("secrets-missing", text);

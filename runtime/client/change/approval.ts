@@ -18,11 +18,13 @@ import { risksOf } from "./risks.ts";
 import { type Edit, planAfterStep } from "./step-preview.ts";
 import type { Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
 
+/** An interruption or another unwanted outcome of a change. An approval lists the keys of the harms that were shown. */
 export interface Harm {
   readonly key: string;
   readonly text: string;
 }
 
+/** Adds to a preview its risks, and the approval with which it can be applied. */
 export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPreview {
   const risks = risksOf(preview, goal);
   const actions = uniqueBy(preview.actions, actionText);
@@ -32,7 +34,10 @@ export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPrev
   return { ...preview, actions, risks, problems, approval: { base: { adminEpoch, epoch }, harms } };
 }
 
-/** The review of a change that follows the step `first`. It is planned again, from the state that the step leaves. */
+/**
+ * The review of a change that follows the step `first`. The change is planned again, from the state that the step
+ * leaves.
+ */
 export async function reviewAfterStep(
   first: ReviewedPreview,
   alone: ReviewedPreview,
@@ -51,7 +56,7 @@ function combined(first: ReviewedPreview, second: ReviewedPreview) {
   const actions = uniqueBy([...first.actions, ...second.actions], actionText);
   const interruptions = uniqueBy([...first.interruptions, ...second.interruptions], ({ resource }) => resource);
   const shown = harmsOf({ before: second.before, actions }, risks).map(({ key }) => key);
-  // Before the step, the change is also checked alone.
+  // Keep the harms of the change alone too: `applyApproved` checks the change once before the step has run.
   const harms = [...new Set([...first.approval.harms, ...second.approval.harms, ...shown])];
   const problems = distinct([...second.problems, ...risks.map(riskProblem)]);
   return {
@@ -64,7 +69,10 @@ function combined(first: ReviewedPreview, second: ReviewedPreview) {
   };
 }
 
-/** @throws SystoleError `stale` */
+/**
+ * Requires that the configuration is the one that was reviewed, and that the change does no further harm.
+ * @throws SystoleError `stale`
+ */
 export async function requireApproved(
   connection: Connection,
   { base, harms }: Approval,
@@ -75,7 +83,11 @@ export async function requireApproved(
   requireNoNewHarm(harms, harmsOf({ ...draft, ...planChange(draft.before, draft.after) }, risksOf(draft, goal)));
 }
 
-/** Agents may have written since, and the cluster its own records. @throws SystoleError `stale` */
+/**
+ * Requires that no operator has changed the configuration since `base`. Writes of agents and of the cluster's own
+ * records do not count.
+ * @throws SystoleError `stale`
+ */
 export async function requireBase(connection: Connection, base: Base, { version, cib }: VersionedCib): Promise<void> {
   if (await isUndisturbed(connection, base, { version, cib })) return;
   const text = `Not applied: the configuration has changed from version ${base.adminEpoch}.${base.epoch} to ${version.adminEpoch}.${version.epoch} meanwhile.`;
@@ -101,13 +113,13 @@ export function harmsOf({ before, actions }: Pick<Preview, "before" | "actions">
   ];
 }
 
-/** Whether the users of a service notice it. A fence device has none. */
+/** Whether the users of a service notice the action. A fence device has no users. */
 export function interrupts(cib: Element, action: PlannedAction): boolean {
   const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.isFenceDevice === true;
   return action.interrupts && !isDevice;
 }
 
-/** Without the instance number, which may differ between two plans. */
+/** Describes an action without the number of its clone instance, which may differ between two plans. */
 function actionText({ verb, subject, detail }: PlannedAction): string {
   return `${verb} ${baseId(subject)}${detail === "" ? "" : ` (${detail})`}`;
 }

@@ -42,28 +42,31 @@ import { checkVetoes, previewVeto } from "./veto.ts";
 /** How often a change is recomputed because the configuration changed under it. */
 const STALE_ATTEMPTS = 20;
 /**
- * After this many lost races, only the elements that a change writes must be unchanged, so that a writer in a tight
- * loop cannot starve it.
+ * After this many attempts that were refused as stale, a change requires only that the elements which it writes are
+ * unchanged. Otherwise a writer in a tight loop could starve it.
  */
 const SERIAL_ATTEMPTS = 3;
 const MAX_BACKOFF_MS = 500;
 
 export interface ChangeSpec {
+  /** Computes the edits from a CIB. It is called again for each preview and each attempt to commit. */
   readonly edit: (cib: Element) => EditResult | Promise<EditResult>;
   readonly check?: Check | undefined;
   /** What `settled` requires besides the completion of the planned actions. Gets the CIB before the change. */
   readonly goal?: (cib: Element) => Goal | undefined;
   /** A step that `apply` runs first. It applies its own change with `applyStep`. */
   readonly prepare?: (options: ApplyOptions, applyStep: (step: Change) => Promise<Applied>) => Promise<void>;
-  /** The targets repeat their preflight checks before a preview, and before a warning. */
+  /** Makes the nodes repeat their preflight checks before a preview, and before `onDanger` is called. */
   readonly rechecksTargets?: boolean;
   /** The change that `prepare` applies, so that `preview` and `review` can show what it interrupts. */
   readonly step?: Change;
   /** Ties the change to this CIB: after another operator's change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
-  /** Set for a whole file, which is warned of all its findings instead of the new ones. */
+  /**
+   * Formats the problems of a whole file. If set, the change warns of all problems of the file, not only of new ones.
+   */
   readonly format?: Format;
-  /** Known before the change is computed. */
+  /** Problems that are known before the change is computed. */
   readonly problems?: readonly Problem[];
   readonly secrets?: readonly string[];
   /** Overrides the node's check of agents and parameters. */
@@ -77,7 +80,7 @@ function warningsOf(found: readonly Problem[]): Pick<Draft, "problems" | "warnin
   return { problems, warnings: [...new Set(problems.map(problemLine))] };
 }
 
-/** A change that is refused after its first step has left that step behind. */
+/** Adds to the error of a refused change that its first step, which was already applied, stays in force. */
 function withStepNote(error: unknown, step: Applied | undefined): unknown {
   if (!(error instanceof SystoleError) || !step?.changed) return error;
   const details = [...error.details, `Its first step stays in force: ${step.summary}`];
@@ -120,6 +123,7 @@ export class Change {
     const { version, cib } = base ?? (await queryCib(this.#session));
     const draft = { ...orThrow(await edit(cib)), version, before: cib, after: cib, ...warningsOf(problems), secrets };
     if (draft.edits.length === 0) return draft;
+
     const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused(edited.code, edited.reason);
     // A whole file only gets a warning, so that existing files stay valid.
@@ -129,6 +133,7 @@ export class Change {
         "circle",
         `This change would create a cycle of order constraints: ${cycle.text} Nothing was changed.`,
       );
+
     const checked = await (check?.(cib, edited.cib) ?? this.#checkProperties({ before: cib, after: edited.cib }));
     const removals = [...cautions(checkRemovals(cib, edited.cib, forceRemoval)), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
@@ -149,7 +154,10 @@ export class Change {
     return { ...draft, after, ...warningsOf([...problems, ...added]) };
   }
 
-  /** For a change without a check of its own. The module is slow to load, and only watchdog fencing needs it. */
+  /**
+   * Checks the watchdog timeout, for a change without `check`. The module is slow to load, so it is loaded only with
+   * watchdog fencing.
+   */
   async #checkProperties(change: CibPair): Promise<readonly Problem[]> {
     if (watchdogUse(change.after) === undefined) return [];
     return await (await import("./agent-check.ts")).timeoutWarnings(this.#session, change);
@@ -170,6 +178,7 @@ export class Change {
     const draft = await this.draft();
     const { before, after } = draft;
     const veto = await previewVeto(this.#session, before, after, options, this.#spec.goal?.(before));
+
     const { diffConfigurations, parameterNotes, planChange, reelectionWarnings, requireValid } = await import(
       "./plan.ts"
     );
@@ -182,6 +191,7 @@ export class Change {
     // The estimate assumes that each start succeeds.
     const mayFail = [...unready, ...(this.#parameterDangers ?? [])].length > 0;
     const interruptions = mayFail ? [] : await estimateDowntime(this.#session, draft, plan.actions);
+
     const denial = await aclRefusal(this.#session, draft);
     const notes = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
@@ -223,7 +233,7 @@ export class Change {
     });
   }
 
-  /** A change that is refused must stop nothing. */
+  /** Asks the ACLs before the first step runs, so that no service is stopped for a change that would be refused. */
   async #requireAllowedBeforeStep(): Promise<void> {
     if (this.#spec.step === undefined) return;
 
@@ -252,7 +262,10 @@ export class Change {
     });
   }
 
-  /** The coordinator refuses a draft after another operator's change, so what `check` has seen holds at the commit. */
+  /**
+   * Commits the change, and recomputes it while it is refused as stale. `check` sees each draft. The coordinator
+   * refuses a draft after another operator's change, so what `check` has seen still holds at the commit.
+   */
   async #commit(options: ApplyOptions, check?: (draft: Draft) => Promise<void>): Promise<Applied> {
     const { base, goal, force } = this.#spec;
     if (this.#spec.rechecksTargets && options.onDanger !== undefined) await recheckTargets(this.#session);
@@ -295,7 +308,7 @@ export class Change {
     return [...(this.#parameterDangers ?? []), ...(await dangersOf(draft, this.#spec.goal?.(draft.before)))];
   }
 
-  /** True if there are any. */
+  /** Passes the dangers of a draft to `onDanger`. Returns whether it was called. */
   async #warnOfDangers(draft: Draft, { onDanger }: ApplyOptions): Promise<boolean> {
     if (onDanger === undefined) return false;
 
@@ -304,7 +317,7 @@ export class Change {
     return dangers.length > 0;
   }
 
-  /** Does not ask again when a recomputed change has the same impact. */
+  /** Wraps `confirm`, so that the operator is not asked again when a recomputed change has the same impact. */
   #confirmer({ confirm }: ApplyOptions): ((draft: Draft) => Promise<void>) | undefined {
     if (confirm === undefined) return undefined;
     let confirmed = "";

@@ -20,9 +20,11 @@ import type { Draft } from "./types.ts";
 
 /** A new view may have to form before the cluster can decide. */
 const CHANGE_TIMEOUT_MS = 60_000;
-/** How often a change is sent again because only agents or the cluster itself have written. */
+/**
+ * How often a change is sent again after a stale refusal that only the writes of agents or of the cluster have caused.
+ */
 const REBASE_ATTEMPTS = 20;
-/** The coordinator may refuse because of a version that this node commits only moments later. */
+/** How long to wait for a newer version after a stale refusal. This node may commit that version moments later. */
 const CATCH_UP_TIMEOUT_MS = 2_000;
 const MAX_REASON_CHARACTERS = 500;
 /** How often a change with an unknown outcome is sent. */
@@ -39,7 +41,10 @@ export interface CommitOptions {
   readonly tolerates: NonNullable<ChangeRequest["tolerates"]>;
 }
 
-/** Agents and the cluster's own records change the configuration at any time, so they do not make a draft stale. */
+/**
+ * Sends a draft to the coordinator. Agents and the cluster write to the configuration at any time, so a draft that is
+ * stale only because of their writes is rebased and sent again.
+ */
 export async function commit(
   session: Session,
   draft: Draft,
@@ -77,16 +82,18 @@ export async function confirmUnchanged(
   options: CommitOptions,
 ): Promise<ApiResult<"cib-change">> {
   const { confirmation: edits = CONFIRMATION, version, summary } = draft;
-  // Agents repeat their writes, also in a stop without quorum, whose failure would fence the node.
+  // An agent's write that changes nothing succeeds at once. Agents also write during a stop without quorum, where a
+  // refusal would fail the stop and fence the node.
   if (edits.length === 0 || isByAgent({ who: recordedWho(session.who) })) return { outcome: "done", version };
 
-  // An earlier release reports each request as a change. No agent's parameters need a check.
+  // The summary says "No change", because an earlier release reports each request as a change. `force` skips the check
+  // of agents and parameters, which are unchanged.
   return await commit(session, { ...draft, edits, summary: `No change. ${summary}` }, { ...options, force: true });
 }
 
 /**
- * The draft's edits for a later CIB; undefined if an operator has changed that, or an agent an element that the draft
- * writes.
+ * Adapts the draft's edits to the later CIB `head`. Undefined if an operator has changed the configuration since, or if
+ * an agent has changed an element that the draft writes.
  */
 async function rebasedEdits(
   session: Session,
@@ -102,13 +109,16 @@ async function rebasedEdits(
   );
 }
 
-/** An older node would reject `tolerates` and `acceptLoss`. Without them it is only stricter. */
+/** Leaves out `tolerates` and `acceptLoss` for an older node, which would reject them. That only makes it stricter. */
 function requestForNode({ hello }: Session, request: ChangeRequest): ChangeRequest {
   const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
   return (hello.featureLevel ?? 0) >= FEATURES.tolerantChanges ? request : strict;
 }
 
-/** A coordinator of an older release would accept the outdated records in a whole configuration. */
+/**
+ * Copies the cluster's current records from `cib` into an edit that replaces the whole configuration. A coordinator of
+ * an older release would accept the outdated records.
+ */
 function withRecordsOf(cib: Element, edit: CibEdit): CibEdit {
   if (edit.edit !== "replace-configuration") return edit;
   const kept = keepSafetyState(withChildren(cib, [edit.element]), cib, ({ kind }) => kind === PLUGIN_LOCK).cib;

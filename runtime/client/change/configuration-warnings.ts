@@ -1,4 +1,5 @@
-// Selects the findings that a change warns of: those that it adds, and all those of a whole file.
+// Selects the configuration problems that a change warns of: for a command, the problems that it adds; for a whole
+// file, all of them.
 
 import {
   type ConfigurationDiagnostic,
@@ -16,7 +17,10 @@ import { configSection } from "../../model/cib/sections.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { CibPair } from "./types.ts";
 
-/** Paths are ignored, because they change when a resource joins a group or a clone. */
+/**
+ * The problems that `find` reports after the change, but not before. Paths are ignored, because they change when a
+ * resource joins a group or a clone.
+ */
 async function added(
   { before, after }: CibPair,
   find: (cib: Element) => Promise<ConfigurationDiagnostic[]>,
@@ -27,12 +31,12 @@ async function added(
   return findings.filter((finding) => !known.has(keyOf(finding)));
 }
 
-/** An error refuses the change, and the plan shows what a constraint enforces. */
+/** Errors are left out because they refuse the change, and `constraint-enforced` because the plan shows its effect. */
 function isWarning({ severity, code }: ConfigurationDiagnostic): boolean {
   return severity === "warning" && code !== "constraint-enforced";
 }
 
-/** The check is slow to load, and many configurations need none. */
+/** The units and init scripts that this machine lacks. The check is slow to load, so it is skipped if none is used. */
 async function missingServices(cib: Element): Promise<ConfigurationDiagnostic[]> {
   const isService = ({ attributes }: Element) => ["lsb", "systemd", "service"].includes(attributes["class"] ?? "");
   if (!subtree(configSection(cib, "resources")).some(isService)) return [];
@@ -45,7 +49,7 @@ export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "al
     ...(depth === "options" ? [] : await missingServices(cib)),
   ]);
 
-  // The command's wait and the status say that.
+  // A missing fence device is left out, because the command's wait and the status report it.
   return findings
     .filter((finding) => isWarning(finding) && finding.code !== "no-fence-device")
     .map((finding) => diagnosticProblem(finding, finding.text));
@@ -53,10 +57,10 @@ export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "al
 
 export async function fileWarnings(change: CibPair, format: Format): Promise<Problem[]> {
   const find = (cib: Element) => configurationDiagnostics(cib, momentNow());
-  // What ACLs hide would count as missing.
+  // If ACLs hide a part of the CIB, report only new problems: the hidden elements would count as missing.
   const findings = isPartialView(change.before) ? await added(change, find) : await find(change.after);
 
-  // These may be intended, so they are said once.
+  // Unknown options and missing services may be intended, so they are reported only by the change that adds them.
   const { unknownOptions } = await import("../../advice/checks/configuration/mistakes.ts");
   const doubts = await added(change, async (cib) => [...unknownOptions(cib), ...(await missingServices(cib))]);
 

@@ -1,5 +1,6 @@
-// Finds what an operator must hear before a change is committed, also in a script, which gets no plan. The scheduler
-// is large, so it is loaded only where a cheap test leaves a doubt.
+// Finds the dangers of a change: effects, such as a fence or a stop that will fail, of which an operator is warned
+// before the commit, even in a script that shows no plan. The scheduler is large, so each check begins with a cheap
+// test, and loads the scheduler only if that test leaves a doubt.
 
 import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
@@ -49,8 +50,8 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
 }
 
 /**
- * A stopped node is fenced once the services that it has left running are managed again. The fence of an unclean member
- * waits for the end of maintenance.
+ * The nodes that the change gets fenced. A stopped node is fenced once the services that it has left running are
+ * managed again. The fence of an unclean member waits for the end of maintenance.
  */
 async function fencedNodes({ before, after }: CibPair): Promise<Problem[]> {
   const left = leftOffline(withoutEnded(after)).map(({ node, resources }) => ({
@@ -86,7 +87,10 @@ export function releasedFences({ before, after }: CibPair): Problem[] {
   );
 }
 
-/** An unmanaged service ends with the machine or container in which it runs. */
+/**
+ * The unmanaged services whose guest node the change stops. An unmanaged service ends with the machine or container in
+ * which it runs.
+ */
 async function endedInGuests({ before, after }: CibPair): Promise<Problem[]> {
   const nodes = remoteNodes(before);
   const inGuests = nodes.size === 0 ? [] : leftRunning(after).filter(({ node }) => nodes.get(node)?.host !== undefined);
@@ -125,7 +129,10 @@ async function futileStops({ before, after }: CibPair): Promise<Problem[]> {
     });
 }
 
-/** A stop by hand is recorded as a failure, which the cluster acts on as soon as it manages the service again. */
+/**
+ * The services that the change restarts by managing them again. A stop by hand of an unmanaged service is recorded as a
+ * failure, which the cluster acts on as soon as it manages the service.
+ */
 async function resumedRecoveries({ before, after }: CibPair): Promise<Problem[]> {
   const isPossible = [...historyPlaces(before)].some(({ history }) => history.children.some(isLastFailure));
   if (!isPossible) return [];
@@ -153,7 +160,7 @@ function unattendedFailures(resources: readonly ResourceStatus[]): string[] {
   });
 }
 
-/** What a stop or a standby will not stop, and what a standby leaves without a node. */
+/** The services that a stop or standby mode will not stop, and those that standby mode leaves without a node. */
 async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<Problem[]> {
   const codes = isPartialView(change.before) ? [] : riskCodes(change, goal);
   if (codes.length === 0) return [];
@@ -168,6 +175,7 @@ async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<Prob
     .map(riskProblem);
 }
 
+/** The risks that would mean that the change misses its goal. */
 function riskCodes({ after }: CibPair, goal: Goal | undefined): Risk["code"][] {
   if (goal?.kind === "vacated") return ["not-stopped", "not-running"];
 

@@ -1,4 +1,5 @@
-// Warns of the local data of the resources that a change creates, or whose parameters it changes.
+// Warns if a resource keeps data on one node that the other nodes would lack after a failover. It covers the resources
+// that a change creates, or whose parameters it changes.
 
 import type { Problem } from "../../advice/problem.ts";
 import { faultProblem } from "../../advice/table.ts";
@@ -25,10 +26,10 @@ import type { Connection } from "../connection.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import type { CibPair } from "./types.ts";
 
-/** The others are left to the assessment. */
+/** How many resources are checked. The cluster's continual assessment covers the rest later. */
 const MAX_RESOURCES = 100;
 
-/** Reads only the outermost resources that the other CIB does not have alike. */
+/** The primitives of those outermost resources of `cib` that are missing or different in `other`. */
 export function differingPrimitives(cib: Element, other: Element) {
   const others = new Map(configSection(other, "resources")?.children.map((top) => [idOf(top), top]));
   const tops = (configSection(cib, "resources")?.children ?? []).filter((top) => {
@@ -40,6 +41,10 @@ export function differingPrimitives(cib: Element, other: Element) {
   return tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
 }
 
+/**
+ * For each differing primitive that may have local data, the request that asks its agent which local paths it uses (a
+ * survey).
+ */
 function differingCalls(cib: Element, other: Element) {
   const configuration = configurationAt(cib, momentNow());
   return differingPrimitives(cib, other).flatMap((resource) => {
@@ -67,7 +72,7 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
     });
   if (nodes.length === 0) return [];
 
-  // Its schemas are slow to load.
+  // Imported on demand, because the module's schemas are slow to load.
   const { LocalData } = await import("../../advice/standbys/local-data.ts");
   const surveysOn = new Map(nodes.map(({ node, surveys }) => [node, surveys]));
   const data = new LocalData(
@@ -78,14 +83,16 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
   const members = nodes.map(({ node }) => ({ node, presences: presencesIn(findNodeState(after, node)) }));
 
   return changed.flatMap(({ resource }) => {
-    // Only the node that has its file systems can resolve its paths.
+    // Take the data's node to be where the resource or its prerequisites run: only a node that has the resource's file
+    // systems mounted can resolve its paths.
     const anchors = [resource.id, ...prerequisitesOf(after, resource.id, "anchors")];
     const allowed = members.filter(({ node }) => data.mayRun(resource, node));
     const active = anchors.flatMap((id) => allowed.filter(({ presences }) => presences.get(id) === "running"));
     const source = active[0] ?? allowed[0];
     const risk = source && data.worstRisk(resource, source.node, names);
 
-    // A resource is created disabled so that its constraints can follow.
+    // Warn only if a command fixes the problem. A disabled resource need not be tied to its mount yet: resources are
+    // created disabled so that their constraints can follow.
     return risk?.command === undefined || (risk.code === "mount-not-tied" && isDisabled(resource))
       ? []
       : faultProblem(risk);

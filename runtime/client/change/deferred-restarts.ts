@@ -1,5 +1,5 @@
-// Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never
-// silent.
+// Finds restarts that the cluster would defer because the service is unmanaged. The callers refuse or announce such a
+// restart, so that it never comes as a surprise.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -20,11 +20,11 @@ import { leftRunning } from "../left-running.ts";
 export interface Unmanaged {
   readonly resource: string;
   readonly node: string;
-  /** "the cluster is in maintenance" */
+  /** Why it is unmanaged, such as "the cluster is in maintenance". */
   readonly cause: string;
-  /** `Run "systole maintenance off"` */
+  /** What ends that, such as `Run "systole maintenance off"`. */
   readonly remedy: string;
-  /** `after "systole maintenance off"` */
+  /** When a deferred restart happens, such as `after "systole maintenance off"`. */
   readonly when: string;
 }
 
@@ -85,6 +85,8 @@ function runsAsConfigured(cib: Element, primitive: string, moment: Moment): bool
   const definition = definitionOf(cib, primitive, moment);
   const isCurrent = (history: Element): boolean => {
     const last = history.children.find(isLastOperation);
+
+    // An instance that is stopped has no outdated parameters.
     if (recordedResult(last) === (last?.attributes["operation"] === "stop" ? OCF.ok : OCF.notRunning)) return true;
     return agentOf({ config: history }) === definition?.agent && last?.attributes["op-digest"] === definition.digest;
   };

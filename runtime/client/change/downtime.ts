@@ -6,7 +6,8 @@ import type { Connection } from "../connection.ts";
 import type { CibPair, Interruption } from "./types.ts";
 
 /**
- * `actions`: those that the change adds to the plan. A service whose chain of steps is not on record gets no estimate.
+ * Estimates the downtime of the services that `actions` interrupt. `actions` are what the change adds to the plan. A
+ * service gets no estimate if the duration of one of its steps was never recorded.
  */
 export async function estimateDowntime(
   connection: Connection,
@@ -18,7 +19,7 @@ export async function estimateDowntime(
   const ids = new Set(temporary.map(({ subject }) => baseId(subject)));
   if (ids.size === 0) return [];
 
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { interruptionsOf } = await import("./interruptions.ts");
   return (await interruptionsOf(connection, change)).filter(({ resource }) => ids.has(baseId(resource)));
 }

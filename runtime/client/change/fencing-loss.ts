@@ -8,7 +8,7 @@ import { runToCompletion } from "../../model/steps.ts";
 import { fenceTargets, unfenceableNodes } from "../../services/fence-coverage.ts";
 import type { CibPair, Risk } from "./types.ts";
 
-/** None if no node can be fenced even without the change. */
+/** One risk for the nodes that can be fenced before the change, but not after it. Empty if there are no such nodes. */
 export function lostFencing({ before, after }: CibPair, moment: Moment): Risk[] {
   const nodes = memberEntries(after).flatMap(({ attributes }) => attributes["uname"] ?? []);
   const targets = fenceTargets(after, moment, nodes.length < 2 ? [] : nodes);

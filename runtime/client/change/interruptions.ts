@@ -1,4 +1,5 @@
-// Estimates how long a change interrupts each service: its transition is laid out in time like that of a failover.
+// Estimates how long a change interrupts each service, by placing the actions of its transition on a time line with
+// their recorded durations, as what-if does for a failover.
 
 import { isFence, serviceChanges } from "../../advice/forecast/changes.ts";
 import { Durations } from "../../advice/forecast/durations.ts";
@@ -17,6 +18,7 @@ import type { Connection } from "../connection.ts";
 import { scheduleChanged } from "./plan.ts";
 import type { CibPair, Interruption } from "./types.ts";
 
+/** How far back recorded durations are used. */
 const HISTORY_MS = 90 * 86_400_000;
 /** The node waits at most half of this for its peers. */
 const EVENTS_TIMEOUT_MS = 15_000;
@@ -46,7 +48,8 @@ export function estimateInterruptions(
     origin: { beginMs: 0, endMs: 0, isLowerBound: false },
     limit: graph.batchLimit > 0 ? graph.batchLimit : OPERATIONS_PER_NODE * cluster.nodes.length,
     canRun: () => true,
-    // A change fences nobody. Nothing is promised for what waits for an earlier fence.
+    // A fence in this plan was pending before the change. Its duration is unknown, so the services that wait for it get
+    // no estimate.
     stepOf: (action) =>
       isFence(action)
         ? { action: "fence", node: action.node ?? "", durationMs: 0, source: "none" }

@@ -20,9 +20,10 @@ import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { differingPrimitives } from "./data-warnings.ts";
 import type { CibPair } from "./types.ts";
 
-/** They are checked one after the other, while the operator waits. */
+/** Few resources are checked, because the checks run one after the other while the operator waits. */
 const MAX_RESOURCES = 8;
 
+/** A preflight check to run: the resource with its new parameters, and the node to run the check on. */
 interface Trial {
   readonly resource: ConfiguredResource;
   readonly node: string;
@@ -63,7 +64,10 @@ function trialsOf({ before, after }: CibPair, redefined: readonly ConfiguredReso
   });
 }
 
-/** A check can be tried only where the services that it observes run, and only if they stay as they are. */
+/**
+ * The node on which to try a passive resource, which only observes other services: a node that runs all those services.
+ * Undefined if the change redefines one of them too.
+ */
 function observedHost(
   cib: Element,
   resource: ConfiguredResource,
@@ -77,7 +81,10 @@ function observedHost(
   return hosts.find(({ presences }) => observed.every((id) => presences.get(id) === "running"));
 }
 
-/** It is ready with the present parameters of a running service, so a failure is due to the new ones. */
+/**
+ * A standby node of a running service that passes the preflight check with the present parameters, so that a failure
+ * there is due to the new parameters.
+ */
 function readyStandby(cib: Element, { id }: ConfiguredResource, hosts: readonly Host[], moment: Moment) {
   if (!hosts.some(({ presences }) => presences.get(id) === "running")) return undefined;
   return hosts.find(
@@ -85,7 +92,7 @@ function readyStandby(cib: Element, { id }: ConfiguredResource, hosts: readonly 
   );
 }
 
-/** `without`: a parameter to leave out. */
+/** Runs the preflight check on the trial's node. `without` names a parameter to leave out. */
 async function findingOf(
   connection: Connection,
   cib: Element,
@@ -104,6 +111,7 @@ async function findingOf(
   });
 }
 
+/** Why the resource would fail to start. Undefined if it would start, or if the check cannot tell. */
 async function failureOf(connection: Connection, cib: Element, trial: Trial, moment: Moment) {
   const finding = await findingOf(connection, cib, trial, moment);
   if (finding === undefined) return undefined;

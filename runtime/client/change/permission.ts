@@ -12,8 +12,8 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Draft } from "./types.ts";
 
 /**
- * Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the
- * client.
+ * Why ACLs would refuse the edits; undefined if they allow them. The node is asked, because the rules and what they
+ * protect may be hidden from the client.
  */
 export async function aclRefusal(
   connection: Connection,

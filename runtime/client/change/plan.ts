@@ -76,7 +76,10 @@ export function planChange(before: Element, after: Element): Plan {
   };
 }
 
-/** New parameters clear the failures of the old ones. What those have banned starts only in the next transition. */
+/**
+ * The actions of the following transition. New parameters clear the failures that the old parameters caused, but a
+ * resource that those failures have banned starts only in the transition after the clearing.
+ */
 function afterClearedFailures(cib: Element, { graph, summary }: Schedule): PlannedAction[] {
   const clearings = graph.synapses.filter(({ action }) => action.operation === "clear_failcount");
   if (clearings.length === 0) return [];
@@ -90,7 +93,7 @@ function afterClearedFailures(cib: Element, { graph, summary }: Schedule): Plann
   return scheduleNow(cleared).summary.filter(({ subject }) => !subjects.has(subject));
 }
 
-/** A service that keeps one of its copies is neither restarted nor moved. */
+/** If a service runs on several nodes and keeps one copy, turns its restart or move into stops of the other copies. */
 function asPerformed(action: PlannedAction): PlannedAction[] {
   const { subject, surplusOn } = action;
   if (surplusOn === undefined) return [action];
@@ -99,7 +102,7 @@ function asPerformed(action: PlannedAction): PlannedAction[] {
   return surplusOn.map((node) => ({ verb: "Stop", subject, detail: node, nodes: [node], ...stop }));
 }
 
-/** Whether it interrupts a service, or migrates it live, which an operator also wants to be asked about. */
+/** Whether the action interrupts a service, or migrates it live, which an operator also wants to be asked about. */
 export function isDisruptive({ kind, interrupts, blocked }: PlannedAction): boolean {
   return interrupts || (kind === "migrate" && !blocked);
 }
@@ -111,7 +114,10 @@ export function disruptions(before: Element, after: Element): PlannedAction[] {
   return planChange(before, after).actions.filter((action) => isDisruptive(action) && !isDevice(action.subject));
 }
 
-/** A plan keeps the promotion scores, but an agent sets them again when its instance restarts. */
+/**
+ * Warns of each primary that restarts. The plan assumes that the promotion scores stay, but an agent sets them again
+ * when its instance restarts, so another instance may be promoted.
+ */
 export function reelectionWarnings(actions: readonly PlannedAction[]): string[] {
   const restarts = actions.filter(({ promoted }) => promoted);
   return [...new Set(restarts.map(({ subject }) => baseId(subject)))].map(

@@ -7,7 +7,7 @@ import { SystoleError } from "../../os/errors.ts";
 import { type Session, sendRequest } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
-/** The lease outlasts one renewal that fails. */
+/** The mark is a node attribute that expires (a lease). At this interval, it outlasts one renewal that fails. */
 const RENEWAL_MS = PLANNED_LEASE_MS / 3;
 
 /** `resources` may name groups and clones. If the mark is refused, as by an ACL, the work is done without it. */

@@ -16,7 +16,7 @@ const MAX_ENTRIES = 1_000;
 const MAX_CONTENTS = 60;
 
 export interface DiffEntry extends DiffLine {
-  /** Of an added or removed element. */
+  /** The lines that show an added or removed element. */
   readonly contents: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export function diffWithout(names: ReadonlySet<string>, pair: CibPair): Redacted
   return { entries, omitted: changes.length - entries.length };
 }
 
-/** A secret that replaces another is equal to it after redaction, but is a change all the same. */
+/** The changes that redaction hides: an old and a new secret look the same once both are redacted. */
 function hiddenChanges(all: readonly CibChange[], visible: readonly CibChange[], before: Element): CibChange[] {
   const seen = new Set(visible.flatMap(({ operation, path }) => (operation === "modify" ? formatPath(path) : [])));
   return all.flatMap((change) => {

@@ -1,5 +1,5 @@
-// Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence
-// could.
+// Guards against changes that would get a remote node fenced. If its services are unmanaged or its connection is down,
+// the cluster cannot stop them, and could end them only with a fence.
 
 import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
@@ -29,7 +29,7 @@ export function formatHeld(held: LeftRunning): string {
 
 /**
  * Returns the warnings for a change that ends the maintenance of a disconnected node.
- * @throws SystoleError `protected` for a deletion that no stop beforehand would allow.
+ * @throws SystoleError `protected` for the deletion of a remote node whose services cannot be stopped first.
  */
 export function checkRemoteNodes(before: Element, after: Element): Problem[] {
   const held = heldOnRemoteNodes(before);

@@ -1,6 +1,6 @@
-// Refuses a change that takes a running service from its resource while the cluster cannot stop it: a rename, an
-// unclone, or any removal on an offline node. The service would run twice, or be stopped later although it is still
-// configured.
+// Refuses a change that leaves a running service without its resource while the cluster cannot stop the service,
+// because it is unmanaged or its node is offline. That covers a rename, an unclone, and any removal on an offline node.
+// The service would run twice, or be stopped later although it is still configured.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { agentOf, baseId } from "../../model/cib/resources.ts";
@@ -30,10 +30,10 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
   if (old === next) return [];
 
   const active = activeServices(before);
-  const held = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
+  const unstoppable = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
   const heldWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
     active.flatMap(({ node, offline, resources: all }) => {
-      const resources = all.filter((id) => isMeant(id, offline) && isLeftOn(held, id, node));
+      const resources = all.filter((id) => isMeant(id, offline) && isLeftOn(unstoppable, id, node));
       return resources.length === 0 ? [] : [{ node, offline, resources }];
     });
 
@@ -41,6 +41,8 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
   const isRemoved = (id: string): boolean => old.has(id) && !next.has(id);
   const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
   const runsTwice = (id: string): boolean => active.filter(({ resources }) => resources.includes(id)).length > 1;
+
+  // Surplus: a former clone that still runs on several nodes.
   const isSurplus = (id: string) => isCloned(old, id) === true && isCloned(next, id) === false && runsTwice(id);
   const dangerous = heldWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
 
@@ -62,7 +64,10 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
   throw refused("unmanaged", `Nothing was changed: ${what}. The cluster cannot stop them now. ${remedy}`);
 }
 
-/** The orphans, of this change or an earlier one, that have the agent and parameters of a resource that it adds. */
+/**
+ * The former ids of renamed resources. An id counts as renamed if it has a history, is not configured after the change,
+ * and has the agent and parameters of a resource that the change adds.
+ */
 function renamedIds(before: Element, after: Element): Set<string> {
   const moment = momentNow();
   const old = resourcePlaces(before);
@@ -72,6 +77,7 @@ function renamedIds(before: Element, after: Element): Set<string> {
     return `${definition?.agent} ${definition?.digest}`;
   };
   const added = new Set([...next.keys()].filter((id) => !old.has(id)).map((id) => keyOf(after, id)));
+
   const histories = nodeStates(before).flatMap(historiesOf);
   const idOf = ({ attributes }: Element): string => baseId(attributes["id"] ?? "");
   const isAdded = (config: Element): boolean =>

@@ -13,7 +13,7 @@ import type { CibPair, Risk } from "./types.ts";
 const MAX_EXPLAINED = 5;
 const STARTS: ReadonlySet<string> = new Set(["start", "migrate_from"]);
 
-/** The most severe first. */
+/** The risks of a change, the most severe first. */
 export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk[] {
   if (isPartialView(change.before)) return [];
 
@@ -29,14 +29,17 @@ export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk
   ];
 }
 
-/** Where it runs, or was left running by a node that has stopped. */
+/** The nodes on which a resource runs, or was left running by a node that has stopped. */
 function currentNodes(snapshot: Snapshot, id: string): string[] {
   return snapshot
     .activities(id)
     .flatMap((activity) => (isRunning(activity) || activity.leftRunning ? [activity.node] : []));
 }
 
-/** Where it runs when the plan is done. An assignment alone does not count: the start may be blocked. */
+/**
+ * The nodes on which a resource runs when the plan is done. An assignment alone does not count: the start may be
+ * blocked.
+ */
 function plannedNodes(snapshot: Snapshot, id: string): string[] {
   const { actions } = snapshot.planned(id);
   const nodesOf = (isMeant: (operation: string) => boolean) =>
@@ -48,8 +51,10 @@ function plannedNodes(snapshot: Snapshot, id: string): string[] {
 
 function promotedNodes(snapshot: Snapshot, id: string): string[] {
   const { actions } = snapshot.planned(id);
-  const has = (wanted: string, node: string) => actions.some((one) => one.operation === wanted && one.node === node);
-  const isPromoted = (node: string) => snapshot.running(id).some((one) => one.node === node && one.role === "Promoted");
+  const has = (wanted: string, node: string) =>
+    actions.some((action) => action.operation === wanted && action.node === node);
+  const isPromoted = (node: string) =>
+    snapshot.running(id).some((activity) => activity.node === node && activity.role === "Promoted");
   return plannedNodes(snapshot, id).filter(
     (node) => has("promote", node) || (isPromoted(node) && !has("demote", node)),
   );
@@ -64,11 +69,18 @@ function plannedHost(snapshot: Snapshot, node: string): string {
 function notMoved(goal: MoveGoal, after: Snapshot): Risk[] {
   const { resource, node, place, promoted } = goal;
   const nodesOf = (id: string) =>
-    (promoted ? promotedNodes : plannedNodes)(after, id).map((one) => (one === node ? one : plannedHost(after, one)));
+    (promoted ? promotedNodes : plannedNodes)(after, id).map((planned) =>
+      planned === node ? planned : plannedHost(after, planned),
+    );
+
+  // Find a part that is still on the node that it should leave, or not on the node that it should reach.
   const id = namedBy(goal, after).find((part) => nodesOf(part).includes(node) === (place === "absent"));
   if (id === undefined) return [];
+
   const what = place === "absent" ? `move off ${node}` : promoted ? `be promoted on ${node}` : `move to ${node}`;
-  const there = after.explained(id).flatMap(({ nodes }) => nodes.find((one) => one.node === node)?.excluded ?? []);
+  const there = after
+    .explained(id)
+    .flatMap(({ nodes }) => nodes.find((candidate) => candidate.node === node)?.excluded ?? []);
   const cause = hindrance(after, id) ?? unavailability(after, node) ?? there[0]?.text ?? causeOf(after, id);
   const instead =
     nodesOf(id).length === 0 ? "" : ` It will ${promoted ? "be promoted" : "run"} on ${nodesOf(id).join(", ")}.`;
@@ -81,7 +93,10 @@ function notStopped(goal: Goal, after: Snapshot): Risk[] {
   if (goal.kind !== "stopped" && goal.kind !== "vacated") return [];
   const node = goal.kind === "vacated" ? goal.node : undefined;
   const ids = node === undefined ? namedBy(goal, after) : after.services;
-  const staying = ids.filter((id) => plannedNodes(after, id).some((one) => one === (node ?? one)));
+
+  // For a stop, any node counts; for a node that is vacated, only that node.
+  const staying = ids.filter((id) => plannedNodes(after, id).some((planned) => planned === (node ?? planned)));
+
   const what = (id?: string): string => {
     if (node !== undefined) return `will not leave ${node}`;
     // Other instances of a clone may stop.
@@ -98,6 +113,7 @@ function notRunning(goal: Goal, before: Snapshot, after: Snapshot): Risk[] {
   const ids = idle.map(({ id }) => id);
   const lost = ids.filter((id) => before.running(id).length > 0 && plannedNodes(before, id).length > 0);
   const due = ids.filter((id) => !lost.includes(id) && (requested.has(id) || !before.primitives.has(id)));
+
   const cause = (id: string) => hindrance(after, id) ?? causeOf(after, id);
   return [
     ...explained("not-running", lost, () => "will stop and run nowhere", cause),
@@ -115,6 +131,9 @@ function notPromoted(before: Snapshot, after: Snapshot): Risk[] {
   return explained("not-promoted", ids, () => "will be demoted, and no other instance can be promoted now");
 }
 
+/**
+ * One risk with its cause for each of the first ids, and one that counts the rest. `what` gets no id for the latter.
+ */
 function explained(
   code: Risk["code"],
   ids: readonly string[],
@@ -149,7 +168,7 @@ function hindrance(after: Snapshot, id: string): string | undefined {
 }
 
 function unavailability({ status }: Snapshot, name: string): string | undefined {
-  const node = status.nodes.find((one) => one.name === name);
+  const node = status.nodes.find((candidate) => candidate.name === name);
   if (node === undefined) return undefined;
   if (node.state !== "online") return `${name} is ${node.state}`;
   if (node.standby) return `${name} is in standby`;

@@ -1,4 +1,5 @@
-// The rollouts that a change is answerable for, in its preview and in its wait.
+// Finds the rollouts (replacements of a bundle's containers, one at a time) that a change causes. The change's preview
+// shows them, and its wait includes them.
 
 import { type Element, sameElement } from "../../kernel/cib/element.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
@@ -11,7 +12,7 @@ interface Planned {
 
 const CONTAINER_SECTIONS: ReadonlySet<string> = new Set(["podman", "network", "storage"]);
 
-/** Those that the change begins, alters or resumes. */
+/** The rollouts that the change begins, alters or resumes. */
 export function causedRollouts(before: Planned, after: Planned): Rollout[] {
   return (after.rollouts ?? []).filter(({ bundle, state }) => {
     const wasHalted = before.rollouts?.some((earlier) => earlier.bundle === bundle && earlier.state === "halted");

@@ -19,12 +19,13 @@ export class Secrets {
   readonly #names = new Set<string>();
   #values: readonly string[] = [];
 
+  /** Collects the secret values in `cibs` and `added`, so that `redact` hides them. */
   async learn(connection: Connection, cibs: readonly Element[], added: NewParameters = { values: {} }): Promise<void> {
     const configurations = cibs.flatMap((cib) => childNamed(cib, "configuration") ?? []);
     const users = added.agent === undefined ? [] : [element("primitive", added.agent)];
     for (const name of await secretNames(connection, [...configurations, ...users])) this.#names.add(name);
     const found = [
-      ...configurations.flatMap((one) => createCibRedactor(one, this.#names).secrets),
+      ...configurations.flatMap((configuration) => createCibRedactor(configuration, this.#names).secrets),
       ...Object.entries(added.values).flatMap(([name, value]) => secretsInParameter(name, value, this.#names)),
     ];
     this.#values = [...new Set([...this.#values, ...found.filter(isDistinctive)])];

@@ -23,7 +23,8 @@ export async function planAfterStep(first: Preview, edit: Edit) {
 export async function previewAfterStep(first: Preview, alone: Preview, edit: Edit): Promise<Preview> {
   if (first.edits.length === 0) return alone;
 
-  // The change words the reason better: "due to removal" instead of the target role that the step sets.
+  // Where both plans have an action, prefer the change's version: its reason is "due to removal", whereas the step's
+  // reason is the target role that the step sets.
   const reworded = (action: PlannedAction) =>
     alone.actions.find(({ kind, subject }) => kind === action.kind && subject === action.subject) ?? action;
   return {
@@ -32,7 +33,7 @@ export async function previewAfterStep(first: Preview, alone: Preview, edit: Edi
     actions: [...first.actions.map(reworded), ...(await planAfterStep(first, edit)).actions],
     cautions: [...(first.cautions ?? []), ...(alone.cautions ?? [])],
     dangers: [...new Set([...(first.dangers ?? []), ...(alone.dangers ?? [])])],
-    // An estimate covers one transition.
+    // No downtime is shown: an estimate covers one transition, and this change takes two.
     interruptions: [],
   };
 }

@@ -20,7 +20,7 @@ export type Check = (before: Element, after: Element) => Promise<readonly Proble
 export interface Interruption {
   readonly resource: string;
   readonly durationMs: number;
-  /** The sample sizes of its own operations. */
+  /** How many recorded stops and starts of the resource the estimate is based on. */
   readonly stops: number;
   readonly starts: number;
 }
@@ -82,12 +82,13 @@ export interface Plan {
   readonly isUnknown?: true;
 }
 
+/** A computed and checked change, without the scheduler's plan. */
 export interface Draft extends EditPlan, CibPair {
-  /** Of `before`. */
+  /** The version of `before`. */
   readonly version: CibVersion;
-  /** What the change would cause. A preview adds the problems of its plan. Secrets are not redacted. */
+  /** The problems that the change would cause. A preview adds those of its plan. Secrets are not redacted. */
   readonly problems: readonly Problem[];
-  /** The texts of the problems, but for the `dangers` of a preview. */
+  /** The texts of the problems, except for the `dangers` of a preview. */
   readonly warnings: readonly string[];
   /** Secret values that a configuration file brings along or keeps. Redact them from any output. */
   readonly secrets: readonly string[];

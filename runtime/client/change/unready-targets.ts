@@ -15,7 +15,7 @@ import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
 
-/** A move may be urgent. */
+/** How long to wait for new preflight results. Short, because a move may be urgent. */
 const RECHECK_MS = 3_000;
 
 /** What follows from the failure, by the operation that brings a service to a node. */
@@ -24,7 +24,7 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ["migrate_from", "After a failed migration it is stopped and started again."],
 ]);
 
-/** `part`: the primitive, or a container of the bundle. */
+/** Where the plan starts a service or migrates it to. `part` is the primitive, or a container of the bundle. */
 function arrivals(snapshot: Snapshot, id: string): { part: string; node: string; consequence: string }[] {
   return snapshot.planned(id).actions.flatMap(({ operation, node, primitive }) => {
     const consequence = CONSEQUENCES.get(operation);
@@ -34,7 +34,7 @@ function arrivals(snapshot: Snapshot, id: string): { part: string; node: string;
   });
 }
 
-/** Undefined if no running service has local data. */
+/** The model of the services' local data. Undefined if no running service has a problem with such data. */
 async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
   if (!nodes.some((node) => hasSurveys(after, node))) return undefined;
 
@@ -43,7 +43,10 @@ async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
   return runToCompletion(data.faults(nodes, 1)).length > 0 ? data : undefined;
 }
 
-/** As they are before the change, which may ban the node that the others are compared with. */
+/**
+ * The files of a service that other nodes lack. They are compared in the CIB before the change, because the change may
+ * ban the node that the others are compared with.
+ */
 async function missingFiles({ before }: CibPair, nodes: readonly string[]) {
   if (!nodes.some((node) => hasSurveys(before, node))) return [];
 
@@ -59,13 +62,16 @@ function isActivatedOn(snapshot: Snapshot, id: string, target: string): boolean 
   );
 }
 
-/** A demotion may be a restart. */
+/** The nodes on which the plan stops or demotes a service. A demotion counts, because an agent may restart for it. */
 function interruptedOn(snapshot: Snapshot, id: string): string[] {
   const { actions } = snapshot.planned(id);
   return actions.flatMap(({ operation, node }) => (operation === "stop" || operation === "demote" ? (node ?? []) : []));
 }
 
-/** A file may have been edited since the last checks. If new ones are slow or refused, the last results count. */
+/**
+ * Makes the nodes repeat their checks, because a file may have been edited since the last ones. If the new checks are
+ * slow or refused, the last results count.
+ */
 export async function recheckTargets(session: Session): Promise<void> {
   const { cib } = await queryCib(session);
   if (!allNodes(cib).some(({ name }) => hasSurveys(cib, name))) return;
@@ -82,7 +88,7 @@ export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
   const isSuspect = (node: string) => hasNotReady(change.after, node) || leaseDoubt(change.after, node) !== undefined;
   if (data === undefined && files.length === 0 && !nodes.some(isSuspect)) return [];
 
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { snapshotOf } = await import("../wait/snapshot.ts");
   const epochMs = Date.now();
   const before = snapshotOf(change.before, epochMs);
@@ -93,7 +99,7 @@ export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
     .map(faultProblem);
 
   const unready = [...after.primitives.keys()].flatMap((id) => {
-    // What only starts loses nothing.
+    // Skip a service that is not stopped anywhere: a failed start costs it nothing.
     const source = after.planned(id).actions.find(({ operation }) => operation === "stop")?.node;
     if (source === undefined) return [];
 

@@ -1,5 +1,5 @@
-// Warns when a change leaves a resource with a negative, but finite, score on a node. That reads as a preference, and
-// acts as a ban.
+// Warns when a change leaves a resource with a negative, but finite, score on a node. Such a score looks like a mere
+// preference, but acts as a ban.
 
 import type { Problem } from "../../advice/problem.ts";
 import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
@@ -22,20 +22,26 @@ export async function newlyUnusableNodes({ before, after }: CibPair): Promise<Pr
   return (await unusableNodes(after)).filter(({ subject }) => !known.has(subject));
 }
 
-/** Stickiness is left out, because it does not help a resource to start. */
+/**
+ * A problem for each resource and node whose scores add up to a finite negative number. Stickiness is left out, because
+ * it does not help a resource to start.
+ */
 async function unusableNodes(cib: Element): Promise<Problem[]> {
   const { readCluster } = await import("../../services/scheduler/read.ts");
   const { nodes, locations, colocations } = readCluster(cib, scheduleOptionsAt(Date.now()));
   const placing = locations.filter(({ role }) => role !== "Promoted");
 
-  return [...groupBy(placing, ({ subject }) => subject.service)].flatMap(([service, own]) => {
+  return [...groupBy(placing, ({ subject }) => subject.service)].flatMap(([service, serviceLocations]) => {
     const attractions = colocations
       .filter(({ dependent, score }) => dependent.service === service && score > 0 && score < INFINITY)
       .map(({ score }) => score);
 
     return nodes.flatMap((node) => {
-      const total = [...own.map(({ scores }) => scores.get(node) ?? 0), ...attractions].reduce(addScores, 0);
-      const cause = own.find(({ scores }) => (scores.get(node) ?? 0) < 0);
+      const total = [...serviceLocations.map(({ scores }) => scores.get(node) ?? 0), ...attractions].reduce(
+        addScores,
+        0,
+      );
+      const cause = serviceLocations.find(({ scores }) => (scores.get(node) ?? 0) < 0);
       if (cause === undefined || total >= 0 || total <= -INFINITY) return [];
 
       // The command replaces a score for the node, but not a rule.

@@ -1,5 +1,6 @@
-// Lets promoted instances veto a planned switchover, or the stop of instances that they need, before anything is
-// changed. A refused write on a remote node vetoes a switchover too.
+// Asks the agents of promoted instances, before anything is changed, whether they veto a planned switchover or the stop
+// of replicas that they need. A switchover is also vetoed if the cluster has refused a write, such as of a node
+// attribute, by the resource's agent on a remote node.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -27,9 +28,9 @@ const VETO_TIMEOUT_MS = 30_000;
 /** What a promoted instance is asked. */
 interface Question extends Promoted {
   readonly call: PeerAgentRequest["call"];
-  /** Follows "refuses to". */
+  /** The words that follow "refuses to" in the message. */
   readonly what: string;
-  /** Of overriding the veto. */
+  /** What the operator risks by overriding the veto. */
   readonly risk: string;
 }
 
@@ -60,7 +61,7 @@ export async function checkVetoes(
   goal?: Goal,
 ): Promise<void> {
   if (options.forceSwitchover || changesOnlyDrbdFences(before, after)) return;
-  // The node asks in place of a client that cannot plan (api/acl/veto.ts).
+  // A client from which ACLs hide a part of the CIB cannot plan, so the node asks the agents for it (api/acl/veto.ts).
   if (isPartialView(before)) return;
 
   const { resources } = clusterStatus(before);
@@ -68,7 +69,7 @@ export async function checkVetoes(
   const endangered = endangeredPrimaries(before, resources);
   if (promoted.length + endangered.length === 0) return;
 
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { scheduleNow, withRollouts } = await import("./plan.ts");
   const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
   const running = scheduleNow(before);
@@ -85,7 +86,9 @@ export async function checkVetoes(
   // The stops come first, because an agent prepares for a switchover that it allows.
   const questions = [
     ...replicaStopsOf(plans, having("vetoStop")).map(stopQuestion),
-    ...switchoversOf(before, plans, having("veto"), target).map((one) => switchoverQuestion(one, options)),
+    ...switchoversOf(before, plans, having("veto"), target).map((switchover) =>
+      switchoverQuestion(switchover, options),
+    ),
   ];
   for (const question of questions) await requestConsent(session, question, options);
 }
@@ -127,7 +130,10 @@ function endangeredPrimaries(cib: Element, resources: readonly ResourceStatus[])
   });
 }
 
-/** Agents without a veto are not called, so a busy one delays nothing. */
+/**
+ * The healthy promoted instances whose agents implement a veto. Other agents are not called, so they cannot delay the
+ * change.
+ */
 async function promotedWithVeto(session: AgentCaller, resources: readonly ResourceStatus[]): Promise<Vetoer[]> {
   const found: Vetoer[] = [];
   for (const { id, agent, activities, members } of resources) {

@@ -10,7 +10,7 @@ import { votersText } from "../../services/controller/voters.ts";
 
 export interface CarriedTicket {
   readonly id: string;
-  /** Those of its <ticket_state>, without `id`. */
+  /** The attributes of the ticket's <ticket_state>, without `id`. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
@@ -26,7 +26,9 @@ export interface CarriedState {
   readonly attributes: readonly CarriedAttribute[];
 }
 
-/** What a cluster manager records about itself, and its requests to stop or fence a node. */
+/**
+ * The attributes that are not carried over: a cluster manager's own records, and its requests to stop or fence a node.
+ */
 const OF_MANAGER = /^(#|systole-|(shutdown|terminate|probe_complete)$)/;
 
 export function transientAttributes(cib: Element): CarriedAttribute[] {
@@ -51,7 +53,10 @@ function grantedTickets({ tickets }: CarriedState): string[] {
   return tickets.filter(({ attributes }) => isTrue(attributes["granted"])).map(({ id }) => id);
 }
 
-/** Warnings for a file that Pacemaker has saved with its status. What the `running` CIB has already is left out. */
+/**
+ * Warnings for a file that Pacemaker has saved with its status. They name the tickets and attributes that applying the
+ * file would not set, unless the `running` CIB has them already.
+ */
 export function uncarriedProblems(file: Element, running?: Element): Diagnostic[] {
   if (votersText(file) !== undefined) return [];
   const saved = carriedState(file);

@@ -29,7 +29,10 @@ import { uncarriedProblems } from "./carried-state.ts";
 import { readUndisturbedBase } from "./history.ts";
 import { requireWithinLimits } from "./limits.ts";
 
-/** A new view forms, and may wait for a lost arbiter. If it takes longer, something else is missing. */
+/**
+ * How long `acceptLoss` waits for quorum. This covers a new view and its wait for a lost arbiter; if it takes longer,
+ * something else is missing.
+ */
 const RECOVERY_TIMEOUT_MS = 8_000;
 
 /** The running CIB, or one section of it. */
@@ -73,7 +76,8 @@ export async function replaceConfiguration(
   const running = childNamed(cib, "configuration");
   await requireWithinLimits(session, document, cib);
 
-  // An empty cluster may take over the configuration of another one.
+  // The version that the document was made from. It is not checked with `force`, for a document without a version, or
+  // for an empty cluster, which may take over the configuration of another cluster.
   const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;
   const origin = force || isEmpty || document.attributes["epoch"] === undefined ? version : versionOf(document);
   const current = isSameConfiguration(origin, version)
@@ -81,6 +85,7 @@ export async function replaceConfiguration(
     : await withLaterAgentWrites(session, document, cib);
   const wanted = configurationOf(current?.cib ?? document);
 
+  // Keep the members, the cluster's own records and DRBD's fence constraints as they are now.
   const safe = keepSafetyState(await withMembers(session, withChildren(cib, [wanted]), cib), cib);
   const { cib: guarded, kept: fences } = keepDrbdFences(safe.cib, cib);
   const kept = [...safe.kept, ...fences];
@@ -105,7 +110,7 @@ export async function replaceConfiguration(
   });
 }
 
-/** The coordinator lists its members in any configuration that it commits (services/guard.ts). */
+/** Adds the members that `wanted` does not list, as the coordinator does on every commit (services/guard.ts). */
 async function withMembers(session: Session, wanted: Element, running: Element): Promise<Element> {
   // A node that only this node's file names is no member yet.
   const members = (await queryReport(session)).nodes.filter(({ id }) => configuredNode(running, `${id}`) !== undefined);
@@ -153,9 +158,9 @@ export const documentOperations = ({ bind }: Binder) => ({
 });
 
 /**
- * Brings a document that an operator has edited up to date with what agents have written since it was read.
- * Undefined if another operator has changed the configuration since, or an agent a setting that the document changes
- * too. `kept` names the values of agents that differ in the document, where the history cannot tell whether the
+ * Brings a document that an operator has edited up to date with what agents have written since it was read. Undefined
+ * if another operator has changed the configuration since, or if an agent has changed a setting that the document
+ * changes too. `kept` names the values of agents that differ in the document, where the history cannot tell whether the
  * operator has edited them.
  */
 async function withLaterAgentWrites(

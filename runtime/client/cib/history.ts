@@ -36,8 +36,8 @@ export async function readDocumentOfVersion(connection: Connection, base: Base):
 }
 
 /**
- * The changes after a version, and the CIB before them. That is older than the version if agents' changes around it
- * were folded.
+ * The changes after `base`, and the CIB before the first of them. That CIB is older than `base` if the history has
+ * merged several changes of agents around `base` into one entry.
  */
 async function readSince(connection: Connection, base: Base) {
   // ACLs may withhold the history.
@@ -72,7 +72,8 @@ export async function readUndisturbedBase(
     const before = await readDocument(connection, number - 1);
     const after = await readDocument(connection, number);
     if (differsOnlyInRecords(before, after)) continue;
-    // A database's hook writes through sudo, and so as an operator.
+    // A database's hook writes through sudo, and so appears as an operator. Ignore a change that touches only the names
+    // that agents write.
     if (!differsOnlyInRecords(withoutAgentNames(before), withoutAgentNames(after))) return undefined;
   }
   return document;

@@ -31,7 +31,7 @@ function missingService(agentClass: string, type: string, exists: Exists): strin
   const hasSystemd = exists(SYSTEM_PATHS.runtimeDirectory);
   const script = join(SYSTEM_PATHS.initScripts, type);
   if (agentClass === "systemd" || (agentClass === "service" && hasSystemd)) {
-    // Without systemd, this machine is not one of the nodes.
+    // A machine without systemd is not one of the nodes, so its lack of the unit means nothing.
     if (!hasSystemd || hasUnit(type, exists)) return undefined;
     return `systemd:${type} cannot run here: this machine has no such unit. Install it on each node.`;
   }
@@ -65,14 +65,16 @@ function unusableAlert(alert: Element, exists: Exists): string | undefined {
     : `The alert program ${path} cannot run here: this machine does not have it. Install it on each node.`;
 }
 
-/** All are warnings: the nodes may have what this machine lacks. */
+/**
+ * The programs that `cib` needs and this machine lacks. All are warnings: the nodes may have what this machine lacks.
+ */
 export function missingPrograms(cib: Element, exists: Exists = existsSync): Diagnostic[] {
   return missingIn(cib, (element) =>
     element.name === "alert" ? unusableAlert(element, exists) : missingProgram(element.attributes, exists),
   );
 }
 
-/** Only units and init scripts. A running node knows better where its other programs are. */
+/** Like `missingPrograms`, but without fence agents and alert programs, which a running node finds more reliably. */
 export function missingServices(cib: Element): Diagnostic[] {
   return missingIn(cib, ({ attributes }) =>
     attributes["class"] === "stonith" ? undefined : missingProgram(attributes, existsSync),

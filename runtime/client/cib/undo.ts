@@ -13,7 +13,7 @@ export async function undoChange(session: Session, number: number): Promise<Chan
       const plan = orThrow(undoEdits(number, { before, after, now }));
       return plan.edits.length === 0 ? plan : { ...plan, summary: `undo of change ${number}: ${entry.why}` };
     },
-    // The cluster has accepted the earlier configuration before.
+    // Skip the check of agents and parameters: the cluster has accepted the earlier configuration before.
     force: true,
   });
 }

@@ -1,4 +1,5 @@
-// Verifies a CIB without a cluster: its findings, and with the means of this machine what a node would check.
+// Verifies a CIB without a cluster. Agents, programs and timing, which a node would check, are checked against this
+// machine.
 
 import { type ConfigurationDiagnostic, configurationDiagnostics } from "../../advice/checks/configuration/list.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";

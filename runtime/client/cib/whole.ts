@@ -1,4 +1,4 @@
-// Keeps the scheduler from a CIB of which ACLs hide a part.
+// Refuses to schedule a CIB of which ACLs hide a part, because the plan would be wrong.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView, PLAN_UNKNOWN } from "../../model/acl/partial.ts";

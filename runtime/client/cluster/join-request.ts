@@ -57,7 +57,7 @@ export async function callInviter<Response>(
   throw new SystoleError("reply-invalid", `The response of ${address} cannot be parsed. ${how}`);
 }
 
-/** A wrong secret fails in the TLS handshake. */
+/** Explains a failed request. A TLS error means an unknown token, because the token's secret is the pre-shared key. */
 function formatFailure(error: unknown, where: string, invite: string): string {
   const code = systemCode(error);
   if (code.startsWith("ERR_SSL"))

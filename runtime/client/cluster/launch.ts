@@ -73,7 +73,7 @@ async function launch<Result>(
   try {
     return await finish();
   } catch (error) {
-    // A node that is shut out restarts when its clock is set.
+    // The node may restart meanwhile: a node that the cluster shuts out does so once its clock is set. Reconnect once.
     const connection = hasCode(error, "connection-lost") ? await awaitSocket(config, RESTART_TIMEOUT_MS) : undefined;
     if (connection === undefined) throw error;
     session = createSession(connection, who);
@@ -114,11 +114,14 @@ interface Service<Ready> {
   readonly isDefaultFile: boolean;
   readonly command: Command;
   readonly logFile: string;
-  /** Undefined if it has not started. */
+  /** Waits until the service responds. Undefined if it has not started. */
   awaitReady(exited: AbortSignal | undefined): Promise<Ready | undefined>;
 }
 
-/** `logFile` is undefined if it runs as the unit. @throws SystoleError `not-running` */
+/**
+ * Starts a service as its systemd unit, or else as a detached process. `logFile` is undefined if it runs as the unit.
+ * @throws SystoleError `not-running`
+ */
 export async function startService<Ready>({ unit, isDefaultFile, command, logFile, awaitReady }: Service<Ready>) {
   const hasUnit = isDefaultFile && existsSync("/run/systemd/system");
   const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", unit], { stdio: "ignore" }).status === 0;

@@ -90,7 +90,10 @@ export function checkModeOptions(mode: QuorumMode | undefined, { arbiter, force 
   if (force && mode !== "unfenced") throw usage('--force is only for the mode "unfenced".');
 }
 
-/** Switching fencing can restart services, as those that need unfencing. */
+/**
+ * Refuses a change of mode that would interrupt a service. Entering or leaving the unfenced mode switches fencing off
+ * or on, which can restart services, such as those that need unfencing.
+ */
 function refuseDisruption(before: QuorumInput, after: QuorumInput, { mode }: ModeRequest): void {
   const [action] = disruptions(before.report.cib, after.report.cib);
   if (action === undefined) return;

@@ -8,7 +8,7 @@ import { queryReport } from "../session.ts";
 import { awaitIdle } from "../wait/idle.ts";
 import { membershipOf } from "./membership.ts";
 
-/** A node that is not up yet cannot push. */
+/** The wait polls, because a node that is not up yet cannot push changes. */
 const POLL_INTERVAL_MS = 500;
 
 export interface ReadyOptions {
@@ -37,7 +37,7 @@ async function obstaclesAt(socket: string, count: number | undefined, untilMs: n
     const obstacles = await memberObstacles(connection, count);
     if (obstacles.length > 0) return obstacles;
 
-    // The script that waits may be about to repair the service.
+    // Do not wait for a service that keeps failing: the script that waits here may be about to repair it.
     const work = await awaitIdle(connection, untilMs - nowMs(), { ignoresFailureLoops: true });
     // A cluster that has lost its quorum meanwhile is idle too.
     return [...(await memberObstacles(connection, count)), ...work.map((action) => `Pending: ${action}`)];

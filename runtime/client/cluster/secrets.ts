@@ -14,10 +14,14 @@ import { usage } from "../errors.ts";
 import { requireSame } from "../existing/compare.ts";
 import { queryCib, type Session } from "../session.ts";
 
-/** Every member syncs a file, and may be busy. */
+/** Long, because every member syncs a file to disk, and may be busy. */
 const SECRET_TIMEOUT_MS = 60_000;
 
-/** The message does not repeat the name: `NAME=VALUE` is a likely mistake. @throws SystoleError `usage` */
+/**
+ * Refuses an invalid name. The message does not repeat the name, because a mistaken `NAME=VALUE` would expose the
+ * value.
+ * @throws SystoleError `usage`
+ */
 export function checkSecretName(name: string): void {
   if (isValidSecretName(name)) return;
   throw usage(
@@ -43,14 +47,20 @@ export async function setSecret(session: Session, name: string, value: string): 
   return await session.call("secret-set", { who: session.who, name, value }, { timeoutMs: SECRET_TIMEOUT_MS });
 }
 
-/** The cluster records an event with the reader's name. @throws SystoleError `not-found`, `not-allowed` */
+/**
+ * Reads the value of a secret. The cluster records an event with the reader's name.
+ * @throws SystoleError `not-found`, `not-allowed`
+ */
 export async function getSecret(session: Session, name: string): Promise<string> {
   checkSecretName(name);
   const { value } = await session.call("secret-get", { who: session.who, name }, { timeoutMs: SECRET_TIMEOUT_MS });
   return value;
 }
 
-/** Undefined if it is missing. @throws SystoleError `exists` */
+/**
+ * For `ifMissing`: describes the secret if it exists with this value. Undefined if it is missing.
+ * @throws SystoleError `exists`
+ */
 export async function existingSecret(session: Session, name: string, value: string) {
   if (!secretRecords((await queryCib(session)).cib).has(name)) return undefined;
 
@@ -71,7 +81,7 @@ export async function deleteSecret(
   return await session.call("secret-delete", { who: session.who, name, force }, { timeoutMs: SECRET_TIMEOUT_MS });
 }
 
-/** Never with their values. */
+/** Lists the secrets, without their values. */
 export function listSecrets(connection: Connection): Promise<ApiResult<"secret-list">> {
   return connection.call("secret-list", {}, { timeoutMs: SECRET_TIMEOUT_MS });
 }

@@ -20,7 +20,7 @@ const CLUSTER_WIDE: readonly (keyof ConfigFile)[] = [
 /** Addresses that mean the same on every machine. */
 const ANY_MACHINE = /^(0\.0\.0\.0|::|::1|127\..*)$/;
 
-/** A joining node takes these settings from the cluster. */
+/** Refuses settings that must be the same on all nodes. A joining node takes those from the cluster. */
 export function refuseClusterWide(settings: readonly Setting[]): void {
   const shared = settings.find(({ path }) => CLUSTER_WIDE.some((key) => key === path[0]));
   if (shared !== undefined)

@@ -43,13 +43,13 @@ export async function startCluster(
   });
 }
 
-/** Leaves out what was deleted or disabled since the stop. */
+/** The services that ran before the cluster stop. Leaves out what was deleted or disabled since the stop. */
 export function servicesToStart(cib: Element): string[] {
   const ran = ranBefore(cib);
-  return clusterStatus(cib).resources.flatMap((one) => (ran.includes(one.id) ? enabledParts(one) : []));
+  return clusterStatus(cib).resources.flatMap((resource) => (ran.includes(resource.id) ? enabledParts(resource) : []));
 }
 
-/** A plan ends where a rule needs a node attribute that a resource has yet to set. */
+/** Warns that the plan is incomplete if a rule needs a node attribute that a starting resource has yet to set. */
 function pendingAttributeWarnings(cib: Element): string[] {
   const starting = [...byPrimitive(scheduleNow(cib))].flatMap(([id, { actions }]) =>
     actions.some(({ operation }) => operation === "start") ? [id] : [],
@@ -60,7 +60,10 @@ function pendingAttributeWarnings(cib: Element): string[] {
   );
 }
 
-/** The resource itself, or its members before the first disabled one: in a group, the later ones depend on that. */
+/**
+ * The resource itself, or its members before the first disabled one: in a group, the later members depend on the
+ * disabled member.
+ */
 function enabledParts({ id, disabled, members }: ResourceStatus): string[] {
   if (disabled) return [];
   const parts = members.map(enabledParts);

@@ -19,7 +19,10 @@ export async function setInitialStickiness(session: Session): Promise<void> {
   }).apply();
 }
 
-/** Clones are sticky by default. A resource's own stickiness, even 0, is the operator's choice. */
+/**
+ * Whether a primitive or group has no configured stickiness, neither its own nor a default. Clones are sticky by
+ * default. A resource's own stickiness, even 0, counts as the operator's choice.
+ */
 export function mayRebalance(cib: Element): boolean {
   const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
   const movable = resources.filter(({ name }) => name === "primitive" || name === "group");

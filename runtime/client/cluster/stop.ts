@@ -60,7 +60,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
   refuseRestarted(status);
   if (left.length > 0) refuseBlocked(cib, resources, left);
 
-  const services = resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
+  const services = resources.filter((resource) => hasToStop(resource, left)).map(({ id }) => id);
   const otherwise = 'The nodes keep running. "systole cluster start" starts everything again.';
   const hold = new Change(session, {
     edit: (now) => {
@@ -120,10 +120,10 @@ function hasToStop({ id, agent = "", activities, members }: ResourceStatus, left
   return activities.some(({ node }) => !isLeftOn(left, id, node)) || members.some((member) => hasToStop(member, left));
 }
 
-/** An unmanaged service would still be running when its machine is powered off. */
+/** Refuses unmanaged services without `force`: they would still be running when their machines are powered off. */
 function refuseUnmanaged(left: readonly LeftRunning[], { force }: StopOptions): void {
   if (left.length === 0 || force) return;
-  const offline = left.filter((one) => one.offline).map(({ node }) => node);
+  const offline = left.filter((entry) => entry.offline).map(({ node }) => node);
   const steps = [
     ...(offline.length > 0 ? [`start ${offline.join(", ")}`] : []),
     ...(offline.length < left.length ? ['end the maintenance ("systole status" names the command)'] : []),
@@ -132,7 +132,10 @@ function refuseUnmanaged(left: readonly LeftRunning[], { force }: StopOptions): 
   throw refused("unmanaged", text);
 }
 
-/** The cluster does not know what runs on such a node, and can stop neither that nor the node. */
+/**
+ * Refuses if a node has restarted without a clean stop. The cluster does not know what runs on such a node, and can
+ * stop neither its services nor the node.
+ */
 function refuseRestarted(status: ClusterStatus): void {
   const [node] = restartedNodes(status);
   if (node === undefined) return;
@@ -140,18 +143,25 @@ function refuseRestarted(status: ClusterStatus): void {
   throw refused("fence-failed", text);
 }
 
-/** A service that has to stop after an unmanaged one never stops, and its node could not exit. */
+/**
+ * Refuses if a managed service can stop only after an unmanaged service. It would never stop, and its node could not
+ * exit.
+ */
 function refuseBlocked(cib: Element, resources: readonly ResourceStatus[], left: readonly LeftRunning[]): void {
   const hold = holdEdits(cib, false);
   const held = "refused" in hold ? undefined : applyEdits(cib, hold.edits);
   if (!held?.ok) return;
+
   const plans = byPrimitive(scheduleNow(held.cib));
   const blockedIn = ({ id, kind, agent = "", activities, members }: ResourceStatus): string[] => {
     if (kind !== "primitive") return members.flatMap(blockedIn);
-    const runs = activities.some((one) => isRunning(one) && one.pending === undefined && !isLeftOn(left, id, one.node));
+    const runs = activities.some(
+      (activity) => isRunning(activity) && activity.pending === undefined && !isLeftOn(left, id, activity.node),
+    );
     const stops = plans.get(id)?.actions.some(({ operation }) => operation === "stop");
     return runs && !stops && !agent.startsWith("stonith:") ? [id] : [];
   };
+
   const blocked = resources.flatMap(blockedIn);
   if (blocked.length === 0) return;
   const text = `Nothing was changed: ${blocked.join(", ")} cannot stop while unmanaged services keep running: ${leftRunningText(left)}. Let the cluster manage these again, or unmanage ${blocked.join(", ")} as well.`;

@@ -11,13 +11,13 @@ import { Change } from "../change/change.ts";
 import { queryReport, type Session } from "../session.ts";
 
 export interface UnfencedOptions {
-  /** The mode takes resources that are not stateless, also later. */
+  /** Allows resources that are not stateless, including resources that are added later. */
   readonly force?: boolean | undefined;
 }
 
 /**
- * Without a fence, a node that is alone runs all services. Switching it off needs all nodes, and is refused if a pair
- * would lose its failover.
+ * Switches the unfenced mode, in which a node that is alone runs all services without a fence. Switching it off needs
+ * all nodes, and is refused if a pair would lose its failover.
  */
 export function setUnfenced(session: Session, wanted: boolean, { force = false }: UnfencedOptions = {}): Change {
   return new Change(session, {

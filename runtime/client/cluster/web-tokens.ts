@@ -18,7 +18,8 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
 }
 
 /**
- * The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum`
+ * Adds a token. The summary leaves out the token's id, because the history shows summaries to read-only users.
+ * @throws SystoleError `node-too-old`, `no-quorum`
  */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
   await requireUpgraded(session, "share tokens", FEATURES.sharedTokens);

@@ -29,7 +29,7 @@ export async function bundleConfiguration(file: string): Promise<BundledConfigur
 
   const real = realpathSync(path);
   const directory = dirname(real);
-  const own = new Map([
+  const builtIn = new Map([
     [CONFIG, await releaseModule("runtime/config/mod.ts", "config.mjs")],
     [READING, await releaseModule("runtime/config/reading.ts", "config-reading.mjs")],
   ]);
@@ -43,7 +43,7 @@ export default { kind: "configuration", api: 1, spec: said };`;
     .build({
       stdin: { contents: entry, resolveDir: directory, sourcefile: "systole-entry.js" },
       absWorkingDir: directory,
-      plugins: [{ name: "systole-configuration", setup: (build) => onlyOwnFiles(build, directory, own) }],
+      plugins: [{ name: "systole-configuration", setup: (build) => onlyOwnFiles(build, directory, builtIn) }],
       bundle: true,
       write: false,
       format: "esm",
@@ -75,7 +75,7 @@ export default { kind: "configuration", api: 1, spec: said };`;
   return { source, placeOf: placesIn(map, shown) };
 }
 
-function onlyOwnFiles(build: PluginBuild, directory: string, own: ReadonlyMap<string, string>): void {
+function onlyOwnFiles(build: PluginBuild, directory: string, builtIn: ReadonlyMap<string, string>): void {
   build.onResolve({ filter: /.*/ }, ({ path, namespace, importer }) => {
     if (path === CONFIG || (path === READING && importer.endsWith("systole-entry.js")))
       return { path, namespace: "systole" };
@@ -83,7 +83,10 @@ function onlyOwnFiles(build: PluginBuild, directory: string, own: ReadonlyMap<st
     const text = `"${path}" cannot be imported. A configuration can import "${CONFIG}" and its own files, such as "./web.ts". Of a plugin, import only the type ("import type"), and pin it with plugin().`;
     return { errors: [{ text }] };
   });
-  build.onLoad({ filter: /.*/, namespace: "systole" }, ({ path }) => ({ contents: own.get(path) ?? "", loader: "js" }));
+  build.onLoad({ filter: /.*/, namespace: "systole" }, ({ path }) => ({
+    contents: builtIn.get(path) ?? "",
+    loader: "js",
+  }));
   build.onLoad({ filter: /.*/, namespace: "file" }, (args) => {
     const file = readOwnFile(args.path, args.with, directory);
     return "problem" in file ? { errors: [{ text: `The file is refused: ${file.problem}` }] } : file;

@@ -18,7 +18,7 @@ import type { PendingPin } from "./pins.ts";
 export interface PluginStep {
   readonly base: VersionedCib;
   readonly pins: readonly PendingPin[];
-  /** The same change of the configuration, for the CIB that has the plugins. */
+  /** Builds the second commit, the change of the configuration, from the CIB that has the plugins. */
   readonly rest: (base: VersionedCib) => Promise<ChangeSpec>;
 }
 
@@ -34,7 +34,7 @@ export class ConfigurationChange extends Change {
     this.#step = step;
   }
 
-  /** The pinned plugins that it adds, updates or grants other permissions. */
+  /** The plugins that the file pins to a version, and that this change adds, updates or grants other permissions. */
   get plugins(): readonly Review[] {
     return this.#step.pins.map(({ review }) => review);
   }
@@ -71,7 +71,7 @@ export class ConfigurationChange extends Change {
     const session = this.#session;
     const { base, pins, rest } = this.#step;
 
-    // Whatever can be refused beforehand must not leave plugins behind.
+    // Raise every foreseeable refusal before the first commit, so that a refused file leaves no plugins behind.
     const { veto } = await super.preview(options);
     if (veto !== undefined) throw veto;
     for (const { admit } of pins) await admit(this.#approver);
@@ -109,7 +109,7 @@ export function lockChange(
   return { plan: joinPlans(parts, parts.map(({ summary }) => summary).join(" ")), cib: now };
 }
 
-/** A change by another operator was not part of what was shown and confirmed. */
+/** The current CIB. Refuses if another operator has changed it, because that change was not shown and confirmed. */
 async function undisturbedCib(session: Session, { version }: Applied): Promise<VersionedCib> {
   const now = await queryCib(session);
   if (await isUndisturbed(session, version, now)) return now;

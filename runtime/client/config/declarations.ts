@@ -49,7 +49,7 @@ function parameterLines(parameter: ParameterDescription, _: number, all: readonl
 }
 
 function interfaceText(name: string, purpose: string, agents: readonly NamedAgent[], more: readonly string[]): string {
-  const sorted = [...agents].sort((one, other) => (one.name < other.name ? -1 : 1));
+  const sorted = [...agents].sort((first, other) => (first.name < other.name ? -1 : 1));
   const members = sorted.flatMap((agent) => [
     ...comment(agent.summary, "  "),
     `  readonly ${label(agent.name)}: {`,
@@ -60,11 +60,11 @@ function interfaceText(name: string, purpose: string, agents: readonly NamedAgen
   return [`/** ${purpose} */`, `export interface ${name} {`, ...members, "}"].join("\n");
 }
 
-function unionText(name: string, purpose: string, cleaned: readonly string[]): string {
+function unionText(name: string, purpose: string, words: readonly string[]): string {
   return [
     `/** ${purpose} */`,
     `export type ${name} =`,
-    `${cleaned.map((word) => `  | ${JSON.stringify(word)}`).join("\n")};`,
+    `${words.map((word) => `  | ${JSON.stringify(word)}`).join("\n")};`,
   ].join("\n");
 }
 

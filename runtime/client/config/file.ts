@@ -62,7 +62,10 @@ interface LoadedFile {
   readonly force: boolean;
 }
 
-/** The configuration is built and checked for the pinned versions, whether they are installed yet or not. */
+/**
+ * The change for a loaded file. The configuration is built and checked for the pinned versions, whether they are
+ * installed yet or not.
+ */
 async function specOf(
   session: Session,
   { read, file, pins, force }: LoadedFile,
@@ -91,14 +94,15 @@ async function specOf(
   const warnings = await refuseUnusable(session, configuration, running, {
     force,
     format,
-    plugins: candidates.map((one) => one.file),
+    plugins: candidates.map((plugin) => plugin.file),
   });
 
-  // A pinned version may no longer call a parameter secret, and is not approved yet.
+  // Redact what either the pinned or the installed version declares secret. The pinned version may have dropped the
+  // declaration, and is not approved yet.
   const versions = candidates.length === 0 ? [agents] : [agents, await knownAgents(session, used)];
   const declared = await secretNames(session, [running, configuration], { isDeclaredOnly: true });
   const secrets = versions.flatMap((known) =>
-    [running, configuration].flatMap((one) => withoutSecrets(one, known, declared).secrets),
+    [running, configuration].flatMap((section) => withoutSecrets(section, known, declared).secrets),
   );
 
   const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];
@@ -134,6 +138,7 @@ function placesOf({ document, located }: ReadConfiguration): ReadonlyMap<string,
   return places;
 }
 
+/** The configuration that the file describes, with the values that the cluster, its agents and DRBD maintain. */
 function wantedOf(
   { document, located }: ReadConfiguration,
   cib: Element,

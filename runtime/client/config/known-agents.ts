@@ -26,7 +26,9 @@ export function agentsBelow(element: Element): AgentAttributes[] {
 
 const keyOf = ({ class: kind, provider, type }: AgentAttributes): string => `${kind}:${provider}:${type}`;
 
-/** Queries each agent once. `candidates` stand in for the plugins of their names. */
+/**
+ * Queries each agent once. `candidates` are plugins about to be installed, which take precedence over installed ones.
+ */
 export async function knownAgents(
   connection: Connection,
   used: readonly AgentAttributes[],

@@ -1,6 +1,6 @@
-// The plugins that a configuration file pins: what has to change in the plugin lock for them, and the pins of an
-// export. A plugin is only bundled here. Its code runs in the node's sandbox, without permissions, and only if it has
-// the pinned digest.
+// The plugins that a configuration file pins to a digest: what has to change in the plugin lock for them, and the pins
+// that an export writes. This module only bundles a plugin. To describe it, the node runs its code in the sandbox,
+// without permissions, and only if it has the pinned digest.
 
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -35,7 +35,9 @@ const NPM_VERSION = /^(@[^/]+\/)?[^@/]+@\d[\w.+-]*$/;
 const isUrl = (source: string): boolean => source.startsWith("https://");
 const isSource = (source: string): boolean => isPath(source) || isUrl(source) || NPM_VERSION.test(source);
 
-/** A digest that the cluster has is not fetched again. Changes nothing. */
+/**
+ * Compares the file's pins with the plugin lock. A digest that the cluster has is not fetched again. Changes nothing.
+ */
 export async function resolvePins(
   session: Session,
   { document, located }: ReadConfiguration,
@@ -61,15 +63,15 @@ export async function resolvePins(
     }
   }
 
-  // Services that this file deletes still need their plugin for their stop.
+  // Plugins without a pin are kept, because a service that this file deletes still needs its plugin for its stop.
   const others = lock.filter(({ kind, name }) => !pinned.has(`${kind} ${name}`)).map(({ name }) => name);
   const note = `Not pinned in ${file}, and kept: ${others.join(", ")}. "systole plugin remove" removes a plugin.`;
   return { pending, notes: [...pending.flatMap(refusalNotes), ...(others.length === 0 ? [] : [note])] };
 }
 
 /**
- * A plan runs no tests, but can foresee this result: the pinned version has to run with the present configuration
- * first.
+ * Warns if the update to a pinned version will be refused. Plugins are updated before the rest of the file, so the
+ * version must accept the present parameters. A plan runs no trial, but can foresee this failure.
  */
 function refusalNotes({ plugin, review: { installed, parameters = [] } }: PendingPin): string[] {
   const changes = breakingChanges(parameters, plugin.parameters);
@@ -158,8 +160,8 @@ export function exportedPins(cib: Element): Pin[] {
       if (grants === undefined) return [];
 
       const without = withheldOf(permissions, grants);
-      // `plugin add` records only the name of a file or directory, which must not be taken for a package in the
-      // registry.
+      // `plugin add` records only the name of a file or directory. Prefix it with "./", because it must not be taken
+      // for a package in the registry.
       const from = isSource(source) ? source : `./${source.replace(/ \(drop-in \w+\)$/, "")}`;
       const options = {
         without: without.length === 0 ? undefined : [...new Set(without)],

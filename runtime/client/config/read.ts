@@ -7,7 +7,7 @@ import { type ClusterDocument, ConfigFileError, readDocument } from "../../model
 import { GuestFailure, GuestGone, loadOnce } from "../../plugin-host/sandboxing.ts";
 import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } from "./bundle.ts";
 
-/** More than a CIB may have. */
+/** The limit for the file's result after decompression. It exceeds the size limit of a CIB. */
 const LARGEST_BYTES = 64 * 1024 * 1024;
 
 export interface ReadConfiguration {

@@ -10,8 +10,8 @@ import { findPlugin } from "../plugins/catalogue.ts";
 import { agentsBelow, knownAgents } from "./known-agents.ts";
 
 /**
- * Of the resources, templates and alerts in these trees. If a plugin cannot be queried, all of its parameters count,
- * unless `isDeclaredOnly` is set.
+ * The names of the secret parameters of the resources, templates and alerts in these trees. If a plugin cannot be
+ * queried, all parameters that are set for it count as secret, unless `isDeclaredOnly` is set.
  */
 export async function secretNames(
   connection: Connection,
@@ -29,6 +29,8 @@ export async function secretNames(
     const declared = sink === undefined ? agents(user.attributes).parameters : await sinkParameters(connection, sink);
     for (const { name, type } of declared ?? []) if (type === "secret") names.add(name);
     if (declared !== undefined || isDeclaredOnly) continue;
+
+    // Only a plugin could have declared secrets, so skip other agents.
     if (SANDBOXED_KINDS.every((kind) => KINDS[kind].usedBy(user) === undefined)) continue;
     for (const name of (isShared(user) ? trees : [outermost]).flatMap(parameterNames)) names.add(name);
   }
@@ -40,7 +42,7 @@ async function sinkParameters(connection: Connection, name: string) {
   return sink?.problem === undefined ? sink?.parameters : undefined;
 }
 
-/** `outermost`: the group or clone around it, whose parameters it inherits. */
+/** The elements that use an agent. `outermost` is the group or clone around each, whose parameters it inherits. */
 function usersBelow(user: Element, above?: Element): { user: Element; outermost: Element }[] {
   if (["primitive", "template", "alert"].includes(user.name)) return [{ user, outermost: above ?? user }];
   return user.children.flatMap((child) => usersBelow(child, above ?? (isResource(user) ? user : undefined)));

@@ -24,13 +24,15 @@ export async function configurationTypes(connection: Connection): Promise<string
   const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
   const usable = plugins.filter(({ problem, verbs }) => problem === undefined || verbs.length > 0);
   const ofKind = (kind: string): NamedAgent[] => usable.filter((plugin) => plugin.kind === kind);
+
   const { cib } = await queryCib(connection);
   const names = new Set(agentsBelow(cib).flatMap((attributes) => shortName(attributes) ?? []));
   const installed: NamedAgent[] = [];
-  for (const name of [...names].filter((one) => one.startsWith("ocf:"))) {
+  for (const name of [...names].filter((agent) => agent.startsWith("ocf:"))) {
     const { parameters } = await findAgent(connection, name, true);
     if (parameters !== undefined) installed.push({ name, summary: "", parameters });
   }
+
   const known = knownText([...ofKind("resource-agent"), ...installed], ofKind("fence-device"));
   const text = `${ownDeclarations()}\n${known}`.replace(/^(?=.)/gm, "  ").replace(/\bdeclare /g, "");
   const opening = "// What an editor must know of systole/config. Written by: systole config types";

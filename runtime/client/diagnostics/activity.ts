@@ -1,4 +1,4 @@
-// Reads the status with what the coordinator is doing, on whichever node the connection is.
+// Adds to the status what the coordinator is doing at the moment. It works through a connection to any node.
 
 import { given } from "../../kernel/objects.ts";
 import { withOperations } from "../../model/status/operations.ts";
@@ -7,7 +7,10 @@ import { hasCode } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
-/** The activity is read first, so that an operation that ends meanwhile is still pending or has its result. */
+/**
+ * Reads the activity before the status, so that an operation that ends between the two reads is shown as pending or
+ * with its result, and is never missing.
+ */
 export async function statusWithActivity(
   connection: Connection,
   readStatus: () => Promise<ClusterStatus>,

@@ -24,10 +24,12 @@ export interface AvailabilityQuery {
 }
 
 export interface AvailabilityReport {
-  /** Later than was asked if the record begins later. */
+  /** The start of the period. It is later than requested if the record begins later. */
   readonly sinceEpochMs: number;
   readonly untilEpochMs: number;
-  /** The configured services that are on record, the least available first. It has the members of groups. */
+  /**
+   * The configured services that are on record, the least available first. The members of groups are listed one by one.
+   */
   readonly services: readonly ServiceAvailability[];
   /** The same for the groups, each as one service. */
   readonly groups: readonly GroupAvailability[];
@@ -62,7 +64,7 @@ function readRecord(connection: Connection, sinceEpochMs: number): Promise<Avail
   return connection.call("availability", { sinceEpochMs }, { timeoutMs: QUERY_TIMEOUT_MS });
 }
 
-/** Undefined if the node runs a release that keeps none. */
+/** Undefined if the node runs a release that keeps no availability record. */
 export async function readRecordIfKept(
   connection: Connection,
   sinceEpochMs: number,

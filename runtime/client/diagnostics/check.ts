@@ -14,18 +14,19 @@ export interface StatusCheck {
   readonly status: ClusterStatus;
   /** Most severe first. */
   readonly problems: readonly Problem[];
-  /** The same, each in one line. */
+  /** The problems above level 0, each as one line. Level 1 is WARNING, and 2 is CRITICAL. */
   readonly findings: readonly { readonly level: 1 | 2; readonly text: string }[];
 }
 
 export async function checkStatus(connection: Connection): Promise<StatusCheck> {
   const first = await readStatus(connection, CHECK_TIMEOUT_MS);
-  // The assessment can only turn OK into WARNING.
+  // Wait for the assessment only if nothing else is wrong, because it can only turn OK into WARNING.
   const status = problemsOf(first).length === 0 ? await withAssessment(connection, first) : first;
   const problems = problemsOf(status);
   if (problems[0]?.level === 2 || silentSlots(status).length === 0) return checkOf(status, problems);
 
-  // The whole CIB and the scheduler are costly, and most checks need neither.
+  // A node lacks a replica, and only the scheduler knows whether one belongs there. The scheduler and the whole CIB are
+  // costly, so they are loaded only in this case.
   const { dueReplicas } = await import("../../advice/checks/due-replicas.ts");
   const { statusOfReport } = await import("../../advice/status/status-of-report.ts");
   const report = await connection.call("status", {}, { timeoutMs: CHECK_TIMEOUT_MS });

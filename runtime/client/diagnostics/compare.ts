@@ -33,11 +33,11 @@ export interface ComparisonReport {
 export interface IntendedDifferences {
   /** These paths may differ, but must not be missing. */
   readonly accept?: readonly string[];
-  /** These are left out. */
+  /** These paths are not compared at all. */
   readonly ignore?: readonly string[];
 }
 
-/** The services in a resource, or else all. */
+/** The primitives in the resource `id`. Without `id`, all primitives except fence devices. */
 function primitivesIn(cib: Element, id: string | undefined): ConfiguredResource[] {
   const wanted = id === undefined ? undefined : idOf(orThrow(findResource(cib, id)).element);
   const isInside = (resource: ConfiguredResource | undefined): boolean =>
@@ -48,7 +48,7 @@ function primitivesIn(cib: Element, id: string | undefined): ConfiguredResource[
   );
 }
 
-/** Makes all nodes list their files again first. */
+/** Compares the files of one resource or of all, after all nodes have listed their files again. */
 export async function compareFiles(connection: Connection, id?: string): Promise<ComparisonReport> {
   const { isLate } = await renewChecks(connection);
   const report = await joinedReport(connection);
@@ -63,7 +63,7 @@ export async function compareFiles(connection: Connection, id?: string): Promise
   };
 }
 
-/** Refuses a path that is not compared, which is probably a typo. */
+/** Declares differences as intended. Refuses a path that is not compared, which is probably a typo. */
 export async function acceptDifferences(session: Session, id: string, options: IntendedDifferences): Promise<Change> {
   const { accept = [], ignore = [] } = options;
   const wanted = [

@@ -41,9 +41,9 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
   return (await checkup(connection)).findings;
 }
 
-/** Reading the fence devices takes up to a minute if one hangs. */
+/** Runs all checks. `readsDevices` includes the fence devices, which takes up to a minute if a device hangs. */
 export async function checkup(connection: Connection, { readsDevices = true } = {}): Promise<Checkup> {
-  // First, because it renews the preflight results that the assessment reads.
+  // The nodes' checks come first, because they renew the preflight results that the assessment reads.
   const params = (connection.hello.featureLevel ?? 0) >= FEATURES.strayChecks ? { asksScripts: true } : {};
   const { nodes: machines } = await connection.call("checkup", params, { timeoutMs: CHECKUP_TIMEOUT_MS });
 
@@ -51,7 +51,7 @@ export async function checkup(connection: Connection, { readsDevices = true } = 
   const hasDevices = fencing.enabled && fencing.devices > 0;
   const board = readsDevices && hasDevices ? await readFencingBoard(connection) : undefined;
 
-  // After the readings, because one that has changed outdates the assessment.
+  // Wait for the assessment only after the fence devices are read, because a changed reading outdates it.
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const report = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   const diagnostics = await diagnosticsOf(connection, report.cib);
@@ -59,7 +59,7 @@ export async function checkup(connection: Connection, { readsDevices = true } = 
   return checkupOf({ report, status: statusOfReport(report), machines, devices, diagnostics });
 }
 
-/** Agents that cannot be checked must not hide the other problems. */
+/** The problems of the configuration. If the check of agents fails, that is one more warning and hides no others. */
 async function diagnosticsOf(connection: Connection, cib: Element): Promise<Diagnostic<string>[]> {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined) return [];
@@ -75,7 +75,8 @@ async function diagnosticsOf(connection: Connection, cib: Element): Promise<Diag
 function checkupOf(facts: Facts): Checkup {
   const { node, readiness } = facts.report;
 
-  // Before the assessment is current, the cluster has not settled, and a service may be about to start.
+  // Until the assessment is current, the cluster has not settled, so a transient problem is benign: a stopped service
+  // may be about to start.
   const isPassing = (found: Problem) => readiness?.isCurrent !== true && rulesOf(found).isTransient;
   const problems = problemsIn(facts).map((found): Problem => (isPassing(found) ? { ...found, isBenign: true } : found));
   return { problems, findings: findingsOf(problems, node.name), readiness };

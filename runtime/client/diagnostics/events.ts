@@ -19,7 +19,7 @@ export interface EventQuery {
   readonly text?: string | undefined;
   readonly sinceEpochMs?: number;
   readonly untilEpochMs?: number;
-  /** Keeps the newest events. */
+  /** The maximum number of events. The newest are kept. */
   readonly limit?: number;
 }
 
@@ -31,14 +31,16 @@ export async function queryEvents(connection: Connection, query: EventQuery = {}
   const resources =
     place && "element" in place ? recordedIds(place.element) : resource === undefined ? undefined : [resource];
   const node = query.node === undefined ? undefined : orThrow(findAnyNode(cib, query.node)).name;
+
   const filter = {
     sinceEpochMs,
     untilEpochMs,
     ...given({ resources, node, text }),
     limit: Math.min(limit, MAX_EVENTS),
   };
+
   const found = await connection.call("events", filter, { timeoutMs: EVENTS_TIMEOUT_MS });
-  // A deleted resource may still have events, so an unknown name is an error only without any.
+  // A deleted resource may still have events, so an unknown name is an error only if no event was found.
   if (place !== undefined && found.events.length === 0) orThrow(place);
   return found;
 }

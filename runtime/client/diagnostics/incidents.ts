@@ -15,9 +15,9 @@ import { readRecordIfKept } from "./availability.ts";
 import { EVENTS_TIMEOUT_MS } from "./events.ts";
 
 const DEFAULT_RANGE_MS = 7 * 86_400_000;
-/** For each page, every node reads its whole history. */
+/** The number of pages of events is limited, because every node reads its whole history for each page. */
 const MAX_PAGES = 20;
-/** Most incidents lie within this time of the fault in their id. */
+/** An incident's id contains the time of its first failure. Most incidents lie within this distance of that time. */
 const NEARBY_MS = 15 * 60_000;
 
 export interface IncidentQuery {
@@ -72,6 +72,8 @@ async function incidentWithId(connection: Connection, id: string): Promise<Found
     return incident && { incident, missing };
   };
   if (epochMs + NEARBY_MS > Date.now()) return read(Number.MAX_SAFE_INTEGER);
+
+  // Search near that time first, and read on to the present only if the incident is not complete there.
   const nearby = await read(epochMs + NEARBY_MS);
   const isWhole = nearby?.incident.state === "closed" && nearby.incident.outcome !== "unknown";
   return nearby === undefined || isWhole ? nearby : ((await read(Number.MAX_SAFE_INTEGER)) ?? nearby);
@@ -109,13 +111,16 @@ async function readIncidents(connection: Connection, fromEpochMs: number, toEpoc
   };
 }
 
-/** Only members are asked for their events, so `silent` does not have the nodes that are down. */
+/**
+ * The nodes whose events are missing: those that did not respond (`silent`), and those that are down and so were not
+ * asked.
+ */
 export function missingNodes({ nodes }: Pick<ClusterStatus, "nodes">, silent: Iterable<string>): string[] {
   const down = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
   return [...new Set([...down.map(({ name }) => name), ...silent])].sort();
 }
 
-/** Goes back from the newest events. */
+/** Reads the events page by page, from the newest back. The result's `sinceEpochMs` says how far it got. */
 async function readHistory(connection: Connection, sinceEpochMs: number, toEpochMs: number) {
   const silent = new Set<string>();
   let events: readonly HistoryEvent[] = [];

@@ -1,4 +1,4 @@
-// Who hears whom on each link, from every member's own measurements.
+// Reports which node hears which other node on each network link, from every member's own measurements.
 
 import { LOST_LINK_MS } from "../../advice/status/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
@@ -8,7 +8,7 @@ import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
-/** On other backends, the links belong to their own daemon, and Systole sees none of them. */
+/** The only backend whose links Systole measures. Other backends have their own daemon, which manages the links. */
 const MEASURED_TRANSPORT = "udp";
 const LINK_COMMANDS: ReadonlyMap<string, string> = new Map([
   ["corosync", "corosync-cfgtool -s"],
@@ -20,27 +20,29 @@ type Answer = Answers["nodes"][number];
 
 export interface Link {
   /**
-   * Of a member: `up` or `lost`. Of any other node: `heard` or `silent`. `unbound`: the listener lacks its own address.
+   * `up` or `lost` if the peer is a member, otherwise `heard` or `silent`. `unbound`: the listening node lacks its own
+   * address on this link.
    */
   readonly state: "up" | "lost" | "heard" | "silent" | "unbound";
   /** Absent if nothing has arrived since the listener started. */
   readonly silenceMs?: number;
 }
 
+/** A node, with what it hears of each peer. */
 export interface Listener {
   readonly name: string;
   readonly addresses: readonly string[];
   readonly state: Answer["state"];
-  /** Empty unless it has answered, and the links are measured. */
+  /** Empty unless the node has answered and the links are measured. */
   readonly hears: readonly { readonly name: string; readonly links: readonly Link[] }[];
 }
 
 export interface Links {
   readonly transport: string;
   readonly isMeasured: boolean;
-  /** It was read from an older node, together with the whole CIB, and should not be polled. */
+  /** The result was read from an older node, together with the whole CIB, and should not be polled. */
   readonly isCostly?: true;
-  /** Shows the links of a backend that has its own. */
+  /** The command that shows the links of a backend that manages them itself. */
   readonly command?: string;
   readonly nodes: readonly Listener[];
 }
@@ -77,7 +79,7 @@ function rated(links: readonly Pick<Link, "silenceMs">[], peer: Answer, downLink
   return silences.map((silenceMs, link) => ({ ...links[link], state: stateOf(silenceMs, link) }));
 }
 
-/** A node of an older release asks no other, but its status has its own measurements. */
+/** Builds the answer from the status of an older node, which asks no peer but reports its own measurements. */
 function ownAnswer({ node, nodes, standing, transport }: StatusReport): Answers {
   const peers = transport.peers.map(({ id, links }) => ({
     id,
@@ -89,7 +91,12 @@ function ownAnswer({ node, nodes, standing, transport }: StatusReport): Answers 
       if (id === node.id)
         return { id, name, addresses: transport.links, state: "answered", heard: { downLinks: [], peers } };
       const addresses = transport.peers.find((peer) => peer.id === id)?.links.map(({ address }) => address) ?? [];
-      return { id, name, addresses, state: standing?.view.members.some((one) => one.id === id) ? "older" : "absent" };
+      return {
+        id,
+        name,
+        addresses,
+        state: standing?.view.members.some((member) => member.id === id) ? "older" : "absent",
+      };
     }),
   };
 }

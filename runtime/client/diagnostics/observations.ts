@@ -5,7 +5,7 @@ import type { Observation } from "../../protocol/peer/readiness.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
-/** None from a node of an earlier release. */
+/** Empty if the connected node runs an earlier release. */
 export async function observationsOf(connection: Connection): Promise<readonly Observation[]> {
   try {
     return (await connection.call("observations", {}, { timeoutMs: QUERY_TIMEOUT_MS })).observations;

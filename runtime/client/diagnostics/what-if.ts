@@ -27,7 +27,7 @@ import { observationsOf } from "./observations.ts";
 const HISTORY_MS = 365 * 86_400_000;
 /** The node waits at most half of this for its peers. */
 const EVENTS_TIMEOUT_MS = 15_000;
-/** Failures are rare, so the latest events seldom include one. */
+/** These events are searched for separately: failures are rare, so the latest events seldom include a failure. */
 const FAILURE_EVENTS = ["departed", "fenced"];
 
 export interface WhatIfOptions {
@@ -48,7 +48,7 @@ export function whatIf(connection: Connection, options: WhatIfOptions = {}): Pro
   return whatIfAssuming(connection, (cib) => cib, options);
 }
 
-/** The same for a CIB that the cluster does not have yet. */
+/** Like `whatIf`, for a CIB that the cluster does not have yet. `assume` derives it from the present CIB. */
 export async function whatIfAssuming(
   connection: Connection,
   assume: (cib: Element) => Element,
@@ -62,7 +62,7 @@ export async function whatIfAssuming(
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
   const [{ predict }, { faultsOf }, events, observations, board] = await Promise.all([
-    // The scheduler is large.
+    // Imported on demand, because the scheduler is large.
     import("../../advice/forecast/predict.ts"),
     import("../../advice/forecast/assess.ts"),
     timedEvents(connection, report.epochMs),
@@ -77,8 +77,8 @@ export async function whatIfAssuming(
 }
 
 /**
- * The health check makes every member repeat its preflight checks, and ask the arbiter. `isLate`: it took so long that
- * a member may have given up waiting for them.
+ * Makes every member repeat its preflight checks and ask the arbiter. `isLate`: that took so long that a member may
+ * have given up waiting for its checks.
  */
 export async function renewChecks(connection: Connection): Promise<{ readonly isLate: boolean }> {
   const beganMs = nowMs();
@@ -95,16 +95,18 @@ export async function joinedReport(connection: Connection): Promise<JoinedReport
 }
 
 function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): LostNode {
-  const name = nodes.some((one) => one.name === wanted) ? wanted : orThrow(findAnyNode(cib, wanted)).name;
+  const name = nodes.some((member) => member.name === wanted) ? wanted : orThrow(findAnyNode(cib, wanted)).name;
   const remote = remoteNodes(cib).get(name);
   if (remote !== undefined && isConnected(cib, name)) return asLostNode(remote);
 
-  const node = nodes.find((one) => one.name === name && standing.view.members.some(({ id }) => id === one.id));
+  const node = nodes.find((member) => member.name === name && standing.view.members.some(({ id }) => id === member.id));
   if (node !== undefined) return node;
   throw refused("not-found", `${name} is offline already. "systole status" shows the cluster without it.`);
 }
 
-/** One search after the other: a node serves only a few at once. */
+/**
+ * The events from which durations are estimated. The searches run in turn, because a node serves only a few at once.
+ */
 async function timedEvents(connection: Connection, untilEpochMs: number): Promise<StatusEvent[]> {
   const query = { sinceEpochMs: Math.max(0, untilEpochMs - HISTORY_MS), untilEpochMs, limit: MAX_EVENTS };
   const search = async (params: EventQuery) =>

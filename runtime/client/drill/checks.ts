@@ -1,4 +1,5 @@
-// The checks of a drill: how the service answers before any move, and when it answers in the same way again.
+// The checks of a drill: records how the service answers before any move (the baseline), and measures how long after a
+// move it takes to answer in the same way again (the gap).
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText, refused } from "../../os/errors.ts";
@@ -11,11 +12,14 @@ import type { Snapshot } from "../wait/snapshot.ts";
 import { addressesOf, derivedEndpoints, type Endpoint, givenEndpoint, urlOf } from "./endpoints.ts";
 import type { Service } from "./service.ts";
 
-/** The resolution of the gap. */
+/** The interval between rounds of checks, and thus the resolution of the gap. */
 const ROUND_MS = 100;
-/** Rounds overlap, or TCP's backoff would count as part of the gap. This is half of what a client may have pending. */
+/**
+ * A round does not wait for the previous round, or TCP's backoff would count as part of the gap. The limit is half of
+ * the requests that a client may have pending.
+ */
 const MAX_PENDING_ROUNDS = 32;
-/** One answer may come from a server that is about to crash. */
+/** The rounds that must pass in a row, because a single answer may come from a server that is about to crash. */
 const STEADY_ROUNDS = 3;
 
 export interface Member {
@@ -59,7 +63,7 @@ export async function deviation(
   }
 }
 
-/** The first check that gets an answer, or else the last. */
+/** Tries the protocols of an endpoint in order. Returns the result of the first that gets an answer, or of the last. */
 async function tryEndpoint(session: Session, member: Member, endpoint: Endpoint) {
   const results = [];
   for (const check of endpoint) {
@@ -113,7 +117,8 @@ export async function takeBaseline(
     const texts = unserved.map(({ check, text }) => `${urlOf(check)} from ${member.name}: ${text}.`);
     const expected = results.flatMap(({ state, check, text }) => (state === "serving" ? { check, answer: text } : []));
     problems.push(...texts);
-    // A firewall may hide a port that nobody has asked for.
+    // Try the next member if a check fails, or if a port that the operator has named is silent. A port that was only
+    // discovered may be silent, because a firewall may hide it.
     if (expected.length === 0 || unserved.some(({ state }) => state === "failing" || given.length > 0)) continue;
 
     const deviations = await Promise.all(members.map((other) => deviation(session, other, expected)));
@@ -127,7 +132,8 @@ export async function takeBaseline(
 
 /**
  * Runs `check` in rounds during `move`, and then until it passes steadily. Resolves with the longest time between two
- * passes, or with the last deviation after `timeoutMs`. Only a recent one is a failure: every move causes some.
+ * passes, or with the last deviation after `timeoutMs`. Only deviations in the second half of that time count, because
+ * every move causes some at first.
  */
 export async function measureGap(
   check: () => Promise<Deviation | undefined>,
@@ -150,6 +156,8 @@ export async function measureGap(
 
     if (isAfterMove) steady = found === undefined ? steady + 1 : 0;
     const isRecent = performance.now() >= movedMs + timeoutMs / 2;
+
+    // An inconclusive result never replaces a failure.
     if (isRecent && found !== undefined && (found.outcome === "failed" || last.outcome !== "failed")) last = found;
     if (found !== undefined) return;
 

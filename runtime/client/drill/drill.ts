@@ -28,9 +28,9 @@ import {
 } from "./service.ts";
 import type { Drill, DrillOptions, DrillPlan, DrillStep } from "./types.ts";
 
-/** A service that does not answer is down for this long before it returns. */
+/** The default wait for an answer. A service that does not answer is down for this long before it is moved back. */
 const CHECK_TIMEOUT_MS = 10_000;
-/** A step must end before its move expires. */
+/** The longest wait for an answer: a step must end before the constraint of its move expires. */
 const MAX_CHECK_TIMEOUT_MS = 5 * 60_000;
 
 const FENCE_NOTE = "The drill requests no fence. As in any move, a stop that fails gets its node fenced.";
@@ -42,7 +42,8 @@ export async function planDrill(session: Session, id: string, options: DrillOpti
     throw usage("The timeout of the check must be a duration between 1s and 5min.");
 
   await requireUpgraded(session, "take part in a drill", FEATURES.drills);
-  // A proof that rests on an outdated list of files would end at once.
+  // Renew the nodes' lists of the service's files, and once more if that was slow. The drill's result holds only while
+  // those files are unchanged, so a result that rests on an outdated list would expire at once.
   if ((await renewChecks(session)).isLate) await renewChecks(session);
   const { cib } = await queryCib(session);
   requireWholeCib(cib);

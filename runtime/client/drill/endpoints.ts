@@ -24,7 +24,10 @@ const STANDARD_PORTS: Partial<Record<Protocol, number>> = {
   mysql: 3306,
 };
 
-/** Each pattern matches the names of a server's processes, agents and units. No other server is sent a request unasked. */
+/**
+ * The protocols of known servers. Each pattern matches the names of a server's processes, agents and units. Any other
+ * server gets only a TCP connection, unless its port or the operator names a protocol.
+ */
 const SERVERS: readonly (readonly [RegExp, ...Protocol[]])[] = [
   [/^(postgres|postmaster|pgsql)/, "postgresql"],
   [/^(redis|valkey)/, "redis", "tcp"],
@@ -63,7 +66,10 @@ function endpointAt(address: string, port: number, listeners: readonly PortListe
   }));
 }
 
-/** Every server that listens on a wildcard answers at the virtual IP, also sshd. */
+/**
+ * Whether a listening socket belongs to this resource, judged by its port, unit or program. The address does not tell:
+ * every server that listens on a wildcard answers at the virtual IP, sshd included.
+ */
 function isListenerOf({ resource, parameters, traits }: Definition, { port, program, cgroup }: PortListener): boolean {
   if (parameters.has("port")) return parameters.get("port") === `${port}`;
 
@@ -76,7 +82,10 @@ function isListenerOf({ resource, parameters, traits }: Definition, { port, prog
   );
 }
 
-/** `listeners`: at that address, on the node where the service runs. */
+/**
+ * The endpoints to check if the operator names none. `listeners` are the sockets that listen at `address` on the node
+ * where the service runs.
+ */
 export function derivedEndpoints(now: Snapshot, service: Service, address: string, listeners: readonly PortListener[]) {
   const definitions = service.primitives
     .flatMap((id) => now.configured(id) ?? [])

@@ -13,7 +13,7 @@ import type { Service } from "./service.ts";
 import type { DrillStep } from "./types.ts";
 
 const MAX_CAUSE_CHARACTERS = 400;
-/** It may hold a token. */
+/** The query of a URL is not recorded, because it may hold a token. */
 const URL_QUERY = /\?\S+/g;
 
 function resultOf(step: DrillStep, { primitives }: Service, before: Snapshot, cib: Element): NodeResult | undefined {
@@ -21,7 +21,9 @@ function resultOf(step: DrillStep, { primitives }: Service, before: Snapshot, ci
   const [earlier, later = earlier] = [before.cib, cib].map((state) => basisOf(state, primitives, node, before.moment));
   if (earlier === undefined || later === undefined || (outcome !== "proven" && outcome !== "failed")) return undefined;
 
-  // A change during the drill ends a proof, unless the earlier survey is not comparable. It does not end a failure.
+  // A result holds while the service's files match those recorded with it. A proof records the files from before the
+  // drill, so that a change during the drill invalidates it, unless the two listings are not comparable. A failure
+  // records the files from afterwards, so that it stays valid.
   const files = outcome === "proven" && earlier.coverage === later.coverage ? earlier : later;
   const basis = { ...files, definitions: earlier.definitions };
   const failure = cause && oneLine(cause.replace(URL_QUERY, ""), MAX_CAUSE_CHARACTERS);

@@ -1,5 +1,6 @@
-// Carries a drill out. Each step is one expiring move, which the cluster completes by itself: a caller that dies leaves
-// nothing stopped.
+// Carries a drill out: moves the service from its node (its home) to each standby in turn, checks it there, and moves
+// it back. Each step is one move with an expiring constraint, which the cluster completes by itself, so a caller that
+// dies leaves nothing stopped.
 
 import { checkText } from "../../advice/forecast/readiness-evidence.ts";
 import { isBannedByFailure } from "../../advice/standbys/evidence.ts";
@@ -33,7 +34,10 @@ import {
 } from "./service.ts";
 import type { DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./types.ts";
 
-/** A former primary needs some monitor intervals to count as a replica. Each attempt asks the agents. */
+/**
+ * The wait for a node to become fit. A former primary needs some monitor intervals to count as a replica. Attempts are
+ * throttled, because each asks the agents.
+ */
 const CATCH_UP = { timeoutMs: 60_000, throttleMs: 1_000 };
 
 interface PreparedDrill {
@@ -50,11 +54,11 @@ export function stepText({ node, outcome, cause, ...check }: DrillStep): string 
   return `${node}: proven, ${check.gapMs === undefined ? "" : "gap "}${checkText(check)}.`;
 }
 
-/** Rethrows a bug. */
+/** The text of a SystoleError. Any other error is a bug, and is rethrown. */
 function causeOf(error: unknown): string {
   if (!(error instanceof SystoleError)) throw error;
 
-  // The details of a failed wait advise how to enforce the move.
+  // Prefer the bare problem: the details of a failed wait advise how to enforce the move, which does not suit a drill.
   const { problem } = error.data;
   return typeof problem === "string" ? problem : [error.message, ...error.details].join("\n").trim();
 }
@@ -103,7 +107,7 @@ export class Run {
     };
   }
 
-  /** After the first move, an error must not prevent the steps that follow. */
+  /** Runs a phase. After the first move, an error is recorded as a problem, so that the later phases still run. */
   async #attempt(label: string, work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
@@ -128,11 +132,15 @@ export class Run {
     const step = await this.#visit(home);
     if (step.outcome === "skipped") throw refused("held", step.cause ?? "");
 
+    // The return proves the home node only if the service really came from elsewhere, and no step has gone wrong.
     const isTakeover = hasLeft && this.#nodesWith("failed", "inconclusive").length === 0;
     this.#report(step.outcome === "proven" && !isTakeover ? { node: home, outcome: "returned" } : step);
   }
 
-  /** The cluster would keep restarting it there, and never demotes a healthy primary for that. */
+  /**
+   * If the service has failed at home, moves it to the last proven standby. The cluster would keep restarting it at
+   * home, and never demotes a healthy primary for that reason.
+   */
   async #leaveFailedHome(): Promise<void> {
     const { id, home } = this.#drill.service;
     const now = await this.#observe();
@@ -164,7 +172,7 @@ export class Run {
       const arrive = () => this.#awaitArrival(applied, node);
       const result = isChecked ? await measureGap(check, arrive, checkTimeoutMs) : await arrive().then(() => undefined);
 
-      // The answers may have come from another node.
+      // Verify that the service is on this node: the answers may have come from another node.
       const absence = absenceFrom(await this.#observe(), service, node);
       if (absence !== undefined) throw refused("held", absence);
 
@@ -175,12 +183,17 @@ export class Run {
       if (hasCode(error, "connection-lost")) throw error;
 
       const { cib } = await this.#observe();
+
+      // Blame the node only if the cluster has failed the move, nobody else has moved the service, and no other node
+      // has failed.
       const isAtFault = hasCode(error, "held") && this.#holds(cib) && this.#nodesWith("failed").length === 0;
       return { node, outcome: isAtFault ? "failed" : "inconclusive", cause: causeOf(error) };
     }
   }
 
-  /** A third node sees the move as a client does. */
+  /**
+   * The member that runs the checks: if possible neither source nor target, so that it sees the move as a client does.
+   */
   #checkerOf(target: string, now: Snapshot) {
     const { service, baseline } = this.#drill;
     const online = now.status.nodes.filter(({ state }) => state === "online").map(({ name }) => name);
@@ -188,7 +201,7 @@ export class Run {
     return checkers.find(({ name }) => name !== nodeOf(now, service.id)) ?? checkers[0];
   }
 
-  /** Resolves with the obstacle or veto if that lasts. */
+  /** Commits the move to a node. Resolves with the text of an obstacle or veto instead, if that outlasts the wait. */
   async #move(node: string): Promise<Applied | string> {
     const { session, service } = this.#drill;
     const { reason, onProgress } = this.#options;
@@ -213,7 +226,10 @@ export class Run {
     return obstacle;
   }
 
-  /** The coordinator refuses a change after another operator's, so of two drills only one passes these checks. */
+  /**
+   * The edit of a move, after its checks. The coordinator refuses a change after another operator's change, so of two
+   * concurrent drills only one passes these checks.
+   */
   #edit(now: Snapshot, node: string) {
     const { service } = this.#drill;
     const isFirst = this.#constraint === undefined;
@@ -231,7 +247,10 @@ export class Run {
     return moveTo(service, node);
   }
 
-  /** A failure ends the wait, except in a switchover: in its middle, there is no primary that could veto the return. */
+  /**
+   * Waits for a move to complete. A failure ends the wait at once, except on the return and in a switchover: in the
+   * middle of a switchover, there is no primary that could veto the return.
+   */
   async #awaitArrival(applied: Applied, node: string): Promise<void> {
     const { service } = this.#drill;
     const isReturn = node === this.#destination;
@@ -249,11 +268,13 @@ export class Run {
       if (!isReturn || !hasCode(error, "held")) throw error;
     }
 
-    // That wait ends at another node's failure, and ignores the resources that were on their way home already.
+    // The return needs a second wait: `settled` ends at another node's failure, and ignores the resources that were on
+    // their way home already.
     if (!isReturn) return;
     await this.#awaitNone((now) => (this.#hasFailed(node) ? undefined : absenceFrom(now, service, node)));
   }
 
+  /** Deletes the drill's constraint, unless the service has to stay away from its home. */
   async #release(): Promise<void> {
     const { id, home } = this.#drill.service;
     if (this.#destination !== home)
@@ -273,7 +294,7 @@ export class Run {
     await recordDrill(session, service, before, [...this.#steps.values()]).apply();
   }
 
-  /** The former primaries must be replicas again. */
+  /** Waits until the service has settled, and its former primaries are healthy replicas again. */
   #awaitRest(): Promise<void> {
     return this.#awaitNone((now) => unrest(now, this.#drill.service, this.#nodesWith("proven")));
   }
@@ -301,6 +322,7 @@ export class Run {
     return childNamed(configSection(cib, "constraints"), "rsc_location", `cli-prefer-${this.#drill.service.id}`);
   }
 
+  /** Whether the drill's last constraint is still in place, unchanged. */
   #holds(cib: Element): boolean {
     const present = this.#constraintIn(cib);
     return present !== undefined && this.#constraint !== undefined && sameElement(present, this.#constraint);
@@ -311,7 +333,7 @@ export class Run {
     this.#waitingText = text;
   }
 
-  /** The first failure of a node is its result. */
+  /** Records the result of a node. A failure is final: no later result replaces it. */
   #report(step: DrillStep): void {
     if (this.#hasFailed(step.node)) return;
 

@@ -1,4 +1,5 @@
-// The subject of a drill: a resource with all that moves with it, and what keeps it from a node. No I/O.
+// The service that a drill moves: a resource with all that moves with it, and the obstacles that keep it from a node.
+// No I/O.
 
 import { blocks, problemLine } from "../../advice/problem.ts";
 import { knownFaults } from "../../advice/standbys/known-faults.ts";
@@ -21,7 +22,7 @@ import { type MoveGoal, unmet } from "../wait/goal.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
-/** Longer than the waits of one step. It matters only if the command is killed. */
+/** When a move's constraint expires: later than all waits of one step. It matters only if the command is killed. */
 const MOVE_LIFETIME_MS = 20 * 60_000;
 
 export interface Service {
@@ -29,9 +30,9 @@ export interface Service {
   readonly id: string;
   /** The outermost resources that change their node, or the node of their promoted role. */
   readonly moving: readonly { readonly resource: string; readonly promoted: boolean }[];
-  /** Of those, and of the clones that they must run with. */
+  /** The primitives of the moving resources, and of the clones that they must run with. */
   readonly primitives: readonly string[];
-  /** Where it ran at the beginning. */
+  /** The node on which the service ran when the drill began. */
   readonly home: string;
 }
 
@@ -48,7 +49,8 @@ export function serviceOf(now: Snapshot, name: string): Service {
   if (activeHosts(now.status, named, false).length === 0)
     throw refused("stopped", `"${name}" does not run. "systole resource why ${name}" says why.`);
 
-  // A clone stays where it is, and its address moves.
+  // A clone on several nodes cannot move, so start from the resources that move between its instances, such as its
+  // virtual IP.
   const isMovable = (id: string) => nodeOf(now, id) !== undefined;
   const starts = isMovable(named) ? [named] : partnersOf(now.cib, named).filter(isMovable);
   const [start = named] = starts;
@@ -78,7 +80,7 @@ export function serviceOf(now: Snapshot, name: string): Service {
   };
 }
 
-/** A bundle stands for its containers and addresses. */
+/** The configured primitives of one part of a service. A bundle yields its containers and addresses. */
 function primitivesOfPart(now: Snapshot, part: string): string[] {
   const configured = primitivesById(configurationAt(now.cib, now.moment));
   return configured.has(part) ? [part] : [...configured.keys()].filter((id) => now.primitiveOf(id) === part);
@@ -112,7 +114,10 @@ export function absenceFrom(now: Snapshot, service: Service, node: string): stri
   return service.moving.flatMap(({ resource }) => unmet(goalOn(service, node, resource), now))[0]?.text;
 }
 
-/** Why the scheduler would not carry the move out. What follows a promoted role may need a second transition. */
+/**
+ * Why the scheduler would not carry the move out. Two transitions are simulated, because what follows a promoted role
+ * may move only in the second.
+ */
 export function placementObstacle(now: Snapshot, service: Service, node: string): string | undefined {
   const edited = applyEdits(now.cib, moveTo(service, node).edits);
   return edited.ok ? absenceFrom(snapshotOf(settledCib(settledCib(edited.cib))), service, node) : edited.reason;
@@ -123,7 +128,7 @@ export function knownFault({ cib, moment }: Snapshot, { primitives, home }: Serv
   const faults = primitives.flatMap((id) => knownFaults(cib, moment, id, node));
   const fault = faults.map(faultProblem).find(blocks("drill"));
 
-  // Doubt is enough here: clients would write to the wrong copy.
+  // Even a doubt about local data is an obstacle, because clients would write to the wrong copy during the drill.
   return fault ? problemLine(fault) : primitives.flatMap((id) => data.risk(id, home, node) ?? [])[0]?.text;
 }
 
@@ -145,7 +150,7 @@ export function unrest(now: Snapshot, { primitives }: Service, nodes: readonly s
   for (const id of primitives) {
     if (hasWork(now, id)) return `The cluster is working on "${id}".`;
 
-    // A primary is degraded because of its replicas, which tell more.
+    // Look only at replicas: a primary is degraded because of its replicas, and their own reasons say more.
     for (const { node, role, degraded } of now.activities(id))
       if (degraded !== undefined && role === "Unpromoted" && nodes.includes(node))
         return `"${id}" is degraded on ${node}. ${degraded}`;
@@ -162,7 +167,7 @@ export function standbyObstacle(now: Snapshot, service: Service, node: string): 
   );
 }
 
-/** @throws SystoleError if the cluster has no reserve for a drill */
+/** @throws SystoleError if the cluster is patching a node, or has an unclean node */
 export function requireCalm({ cib, status }: Snapshot): void {
   const turn = patchRecordOf(cib)?.turn;
   if (turn !== undefined) throw refused("held", `${turn.node} is being patched. Run the drill after its turn.`);

@@ -14,13 +14,13 @@ export interface DrillOptions {
 export interface DrillStep {
   readonly node: string;
   /**
-   * `returned`: it works at home again after a failure, which proves no takeover.
-   * `inconclusive`: the check could not run, or the move was disturbed from elsewhere. Nothing is recorded.
+   * `returned`: the service works on its original node again after a failure, which proves no takeover. `inconclusive`:
+   * the check could not run, or the move was disturbed from elsewhere. Nothing is recorded.
    */
   readonly outcome: "proven" | "failed" | "skipped" | "returned" | "inconclusive";
-  /** Of a proof with a check: the longest time without an answer. */
+  /** For `proven`, if the service was checked: the longest time without an answer. */
   readonly gapMs?: number;
-  /** Of a proof: the check has only opened a TCP connection. */
+  /** For `proven`: the check has only opened a TCP connection. */
   readonly isConnectOnly?: boolean;
   /** Why it is not proven. */
   readonly cause?: string;
@@ -29,6 +29,7 @@ export interface DrillStep {
 export interface DrillPlan {
   /** The resource that is moved. The rest of the service follows it. */
   readonly resource: string;
+  /** The node on which the service runs before the drill, and to which it returns. */
   readonly home: string;
   /** In order, each with the impact of a move from `home`. The return follows. */
   readonly standbys: readonly (Impact & { readonly node: string })[];
@@ -54,7 +55,7 @@ export type DrillRunOptions = Pick<ApplyOptions, "reason" | "signal" | "onProgre
 export interface Drill {
   readonly plan: DrillPlan;
   /**
-   * A service that fails is a result.
+   * Runs the drill. A failure of the service is reported in the result, not thrown.
    * @throws SystoleError if the first move is refused, or the node is lost
    */
   run(options?: DrillRunOptions): Promise<DrillResult>;

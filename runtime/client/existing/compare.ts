@@ -8,7 +8,10 @@ export interface IfMissing {
   readonly ifMissing?: boolean;
 }
 
-/** Whether each aspect is as requested, by its name. A name contains no value, because that may be a secret. */
+/**
+ * Whether each aspect is as requested, by its name. Names appear in messages, so they contain no value, which might be
+ * a secret.
+ */
 export type Matches = Readonly<Record<string, boolean>>;
 
 /** Returns the summary of a request that changes nothing. @throws SystoleError `exists` */

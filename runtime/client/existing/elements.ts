@@ -17,7 +17,7 @@ import { type Matches, requireSame } from "./compare.ts";
 
 const SETS = { parameter: "instance_attributes", "meta attribute": "meta_attributes" };
 
-/** The first of the owners that has a name decides. */
+/** Compares requested parameters or meta attributes with their values in the first of `owners` that sets each. */
 export function pairMatches(
   kind: keyof typeof SETS,
   pairs: NewResource["params"],
@@ -27,7 +27,10 @@ export function pairMatches(
   return Object.fromEntries(pairs.map(([name, value]) => [`${kind} ${name}`, read(name) === value]));
 }
 
-/** Undefined if it is missing. `monitor` is the stated one, without the default. */
+/**
+ * An empty plan if the resource exists as requested, undefined if it is missing; throws if it differs. `monitor` is the
+ * interval that the request states, without the default.
+ */
 export function existingResource(cib: Element, request: NewResource, monitor?: string | false): EditPlan | undefined {
   const { id, agent, params, meta, group, clone, on } = request;
   const place = resourcePlaces(cib).get(id);
@@ -85,7 +88,7 @@ export function existingGroup(cib: Element, group: GroupPlace, ids: readonly str
   return plan([], requireSame(`The group "${group.id}"`, matches, `"systole resource show ${group.id}" lists them.`));
 }
 
-/** In this order. Further members may lie between them. */
+/** Whether the group has these members in this order. Further members may lie between them. */
 function hasMembers(cib: Element, { id, before, after }: GroupPlace, ids: readonly string[]): boolean {
   const group = resourcePlaces(cib).get(id)?.element;
   const stated = new Set([after ?? [], ids, before ?? []].flat());

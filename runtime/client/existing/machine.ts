@@ -44,7 +44,11 @@ export function existingNode(cluster: { readonly name?: string; readonly token?:
   return { config, summary, hasRun: existsSync(join(config.stateDirectory, STORE_DIRECTORY)) };
 }
 
-/** Undefined unless it is connected: its files do not show whether a join was completed. @throws SystoleError `exists` */
+/**
+ * Describes this machine's remote node if it is as requested. Undefined unless the node is connected, because its files
+ * do not show whether a join was completed.
+ * @throws SystoleError `exists`
+ */
 export async function existingRemoteMachine(tokenText: string, options: MachineOptions) {
   const file = resolve(options.directory ?? DEFAULT_DIRECTORY, "remote.json");
   if (!existsSync(file)) return undefined;
@@ -58,7 +62,8 @@ export async function existingRemoteMachine(tokenText: string, options: MachineO
   };
   const summary = requireSame(`Node ${node} of ${cluster}`, matches, `Its settings are in ${file}.`);
 
-  // The daemon has no status method, but relays Pacemaker's tools to its owner.
+  // Test the connection with `crm_node --quorum`: the remote daemon has no status method, but relays Pacemaker's tools
+  // to the member that it is connected to.
   const request = { name: "crm_node", words: [Buffer.from("--quorum").toString("hex")] };
   const response = await connectApi(socket)
     .then((connection) =>

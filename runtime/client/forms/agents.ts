@@ -13,7 +13,7 @@ export type AgentKind = "resource-agent" | "fence-device";
 export interface ListedAgent {
   /** As `resource create` and `fence-device create` take it. */
   readonly name: string;
-  /** Empty for a script: it would have to be run for that. */
+  /** Empty for a script, which would have to be run to get its summary. */
   readonly summary: string;
 }
 
@@ -39,7 +39,7 @@ async function fenceAgents(): Promise<string[]> {
 async function ocfAgents(): Promise<string[]> {
   const names: string[] = [];
   for (const directory of AGENT_DIRECTORIES) {
-    // The scripts under Systole's name are exported plugins.
+    // Skip the provider `systole`: its scripts are exported plugins, which are listed already.
     for (const provider of (await entries(directory)).filter((name) => name !== "systole"))
       names.push(...(await entries(join(directory, provider))).map((type) => `ocf:${provider}:${type}`));
   }

@@ -24,7 +24,7 @@ export const ConstraintSchema = closed({
   target: word,
   isTargetPromoted: Type.Boolean(),
   score: Type.Optional(word),
-  /** Of an order. Default: true. */
+  /** Only for an order constraint. Default: true. */
   isSymmetrical: Type.Optional(Type.Boolean()),
 });
 export type Constraint = Type.Static<typeof ConstraintSchema>;
@@ -34,7 +34,7 @@ export interface ConstraintForm {
   readonly text: string;
   /** Absent if the form cannot express all of it, as with rules and sets. */
   readonly constraint?: Constraint;
-  /** An id that somebody has chosen. A derived one describes the constraint, and changes with it. */
+  /** The id, if somebody has chosen it. A generated id describes the constraint, and so changes with it. */
   readonly keptId?: string;
 }
 
@@ -81,7 +81,8 @@ export async function constraintForm(connection: Connection, id: string): Promis
 
   const rebuilt = constraintOf(cib, constraintWords(constraint).join(" "));
   if ("refused" in rebuilt) return form;
-  // Otherwise the new sentence would lose an attribute, or add a second constraint.
+  // Offer the form only if its sentence rebuilds the same element. Otherwise saving it would lose an attribute, or add
+  // a second constraint.
   const { kind, score: weight } = written.attributes;
   const isPlainOrder = written.name === "rsc_order" && kind === undefined && weight === undefined;
   if (!sameElement(withAttributes(rebuilt, { id, ...(isPlainOrder && { kind }) }), written)) return form;

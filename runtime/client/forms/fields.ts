@@ -22,7 +22,7 @@ export interface Field {
   readonly default?: string;
   /** Absent if it is not set, or hidden. */
   readonly value?: string;
-  /** It is set to a secret, or to a value that contains one. */
+  /** The field is set to a secret, or to a value that contains a secret. */
   readonly isHidden?: true;
 }
 
@@ -47,14 +47,18 @@ export const HOST_FIELDS: readonly Field[] = [
   },
 ];
 
-/** The required ones first. A renamed parameter has one field, with the name that `values` uses. */
+/**
+ * The fields for an agent's parameters, required parameters first. A renamed parameter has one field, with the name
+ * that `values` uses.
+ */
 export function parameterFields(described: Plugin["parameters"], values: Values = {}): Field[] {
   const renames = [...renamesIn(described)];
   const parameters = described
     .filter(({ renamedTo }) => renamedTo === undefined)
-    .map((one) => {
-      const [former] = renames.find(([name, current]) => current === one.name && Object.hasOwn(values, name)) ?? [];
-      return { ...one, name: former ?? one.name };
+    .map((parameter) => {
+      const [former] =
+        renames.find(([name, current]) => current === parameter.name && Object.hasOwn(values, name)) ?? [];
+      return { ...parameter, name: former ?? parameter.name };
     });
   const types = withPasswordTypes(parameters);
   const fields = parameters.map(({ name, description, required, default: preset }, at): Field => {
@@ -63,15 +67,15 @@ export function parameterFields(described: Plugin["parameters"], values: Values 
     const isRequired = required && !preset;
     return { name, description, type, required: isRequired, ...given({ choices, default: preset || undefined }) };
   });
-  return fields.toSorted((one, other) => Number(other.required) - Number(one.required));
+  return fields.toSorted((field, other) => Number(other.required) - Number(field.required));
 }
 
-/** Of an option with this default. */
+/** The values that an option accepts: true and false if its default is boolean, or else the words of its kind. */
 export function choicesOf(preset: string | undefined, kind: ValueKind | undefined): Field["choices"] {
   return BOOLEAN.includes(preset ?? "") ? BOOLEAN : kind?.words;
 }
 
-/** The common ones, and those that are set. */
+/** The fields for the common meta attributes, and for the other known meta attributes that are set. */
 export function metaFields(values: Values, isClone = false): Field[] {
   const own = Object.keys(values).filter((name) => Object.hasOwn(RESOURCE_META, name));
   const descriptions = new Map(Object.entries(RESOURCE_META_DESCRIPTIONS));

@@ -23,6 +23,6 @@ export async function propertiesForm(connection: Connection): Promise<{ base: Ba
   });
   return {
     base: { adminEpoch: version.adminEpoch, epoch: version.epoch },
-    fields: fields.toSorted((one, other) => Number("value" in other) - Number("value" in one)),
+    fields: fields.toSorted((field, other) => Number("value" in other) - Number("value" in field)),
   };
 }

@@ -109,7 +109,8 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
 }
 
 /**
- * Names the sets that the form does not edit: those that may override these names, and those that the cluster ignores.
+ * Notes about the attribute sets that the form does not edit: sets that may override `names`, and sets that the cluster
+ * ignores.
  */
 export function settingNotes(
   cib: Element,
@@ -132,13 +133,13 @@ export function settingNotes(
   ];
 }
 
-/** `findDevice` does not run a fence agent for its metadata. */
+/** Describes an agent or device. A `fence_*` agent goes to `findPlugin`, because `findDevice` omits its parameters. */
 function describe(connection: Connection, agent: string, isDevice: boolean) {
   if (!isDevice) return findAgent(connection, agent);
   return isFenceAgent(agent) ? findPlugin(connection, agent) : findDevice(connection, agent);
 }
 
-/** The resource of a missing agent can still be edited. */
+/** The agent's parameters. Empty if the agent is unavailable, so that its resource can still be edited. */
 async function availableParameters(connection: Connection, agent: string, isDevice: boolean) {
   const ifMissing = ignoring("not-found", "plugin-invalid", "plugin-approval");
   return (await describe(connection, agent, isDevice).catch(ifMissing))?.parameters ?? [];

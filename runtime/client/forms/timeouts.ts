@@ -12,7 +12,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   stop: "A stop that takes longer gets its node fenced.",
 };
 
-/** Start and stop, and the other operations that it lists. */
+/** One field each for start and stop, and for the other operations that the primitive configures. */
 export function timeoutFields(primitive: Element): Field[] {
   const operations = childrenNamed(childNamed(primitive, "operations"), "op").filter(({ attributes }) =>
     OPERATION_NAMES.includes(attributes["name"] ?? ""),
@@ -43,7 +43,7 @@ export function isMonitor({ attributes }: Element): boolean {
   return attributes["name"] === "monitor" && parseIntervalMs(attributes["interval"]) > 0;
 }
 
-/** The interval of an only monitor may change in the same edit, so it does not name it. */
+/** The name of an operation's field. A sole monitor is named without its interval, which the same edit may change. */
 function nameOf(operation: Element, hasOneMonitor: boolean): string {
   const { name = "", interval = "0s", role } = operation.attributes;
   if (name !== "monitor" || (hasOneMonitor && isMonitor(operation))) return name;

@@ -11,7 +11,7 @@ import { queryCib } from "../session.ts";
  */
 export async function confirmableNode(connection: Connection, name: string): Promise<string> {
   const node = orThrow(findAnyNode((await queryCib(connection)).cib, name)).name;
-  const { state, kind } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
+  const { state, kind } = (await readStatus(connection)).nodes.find((entry) => entry.name === node) ?? {};
   if (state === "online" || state === "shutting-down")
     throw refused(
       "stale",

@@ -24,7 +24,7 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 /** The members that have announced their stop, by a transient attribute. */
 export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusReport["nodes"] {
   return nodes.filter(({ id }) => {
-    const member = standing?.view.members.find((one) => one.id === id);
+    const member = standing?.view.members.find((entry) => entry.id === id);
     // For a moment, a node that has returned still has the attributes of its previous incarnation.
     const recorded = nodeState(cib, `${id}`)?.attributes[INCARNATION];
     if (member === undefined || Number(recorded ?? member.incarnation) !== member.incarnation) return false;
@@ -33,7 +33,10 @@ export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusRep
   });
 }
 
-/** Best effort, because a node must be stoppable whatever its peers do. Undefined before the node has joined. */
+/**
+ * Collects what a prediction of quorum needs. Missing parts are tolerated, because a node must be stoppable whatever
+ * its peers do. Undefined before the node has joined.
+ */
 export async function quorumInputOf(
   connection: Connection,
   { standing, ...rest }: StatusReport,
@@ -47,8 +50,8 @@ export async function quorumInputOf(
 }
 
 /**
- * Feature level 5 reveals the quorum rules of two nodes only in the problem `two-nodes`. Lower levels, which the hello
- * omits, never report it.
+ * Infers the quorum rules of a two-node cluster from a node that does not report them. At feature level 5, only the
+ * problem `two-nodes` reveals them. A node of a lower level, whose hello has no level, never reports that problem.
  */
 async function rulesOfOlderNode(
   connection: Connection,
@@ -80,14 +83,14 @@ export async function warnOfDeparture(
   if (dangers.length > 0) await onDanger?.(dangers.map(problemLine));
 }
 
-/** Nodes that have announced their stop count as gone. */
+/** The loss of quorum or fencing if the node `name` leaves. Nodes that have announced their stop count as gone. */
 export function departureDangers(input: QuorumInput, name: string): Problem[] {
   const { report, moment } = input;
   const node = membersOf(report).find((member) => member.name === name);
   if (node === undefined || !report.standing.quorate) return [];
 
   const { nodes, outlook } = survivorsOf(input, node, stoppingNodes(report));
-  const staying = nodes.map((one) => one.name);
+  const staying = nodes.map((survivor) => survivor.name);
   if (outlook.code === "kept")
     return fencingDangers(report, moment, name, staying).map((text) => problem("fencing-lost", text, name));
   if (outlook.code === "last-node") return [];

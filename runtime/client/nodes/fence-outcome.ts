@@ -10,9 +10,9 @@ import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 
 const POLL_INTERVAL_MS = 250;
-/** A successor begins the fence with its first plan, or not at all. */
+/** How long to wait for the fence to begin. A new coordinator begins it with its first plan, or not at all. */
 const BEGIN_TIMEOUT_MS = 30_000;
-/** Longer than a cloud takes to stop an instance. */
+/** How long to wait for the fence to end: longer than a cloud takes to stop an instance. */
 const END_TIMEOUT_MS = 900_000;
 
 interface Request {
@@ -25,7 +25,7 @@ export type NewFences = () => Promise<FenceRecord[]>;
 
 export const hasEnded = ({ state }: FenceRecord): boolean => state !== "pending";
 
-/** A reboot is a fence once the node is off. */
+/** Whether a recorded fence satisfies the request. A reboot is satisfied once the node is off. */
 export function fulfils(record: FenceRecord, { node, action }: Request): boolean {
   const isSameKind = record.action === action || (action === "reboot" && record.action === "off");
   return record.state === "done" && sameText(record.target, node) && isSameKind;

@@ -21,7 +21,7 @@ export interface FencePlan {
   readonly harms: readonly Harm[];
 }
 
-/** Judges the fence devices by their configuration: reading one that hangs takes a minute. */
+/** Judges the fence devices by their configuration: reading a device that hangs takes a minute. */
 export async function planFence(connection: Connection, name: string): Promise<FencePlan> {
   const node = orThrow(findAnyNode((await queryCib(connection)).cib, name)).name;
   const {
@@ -29,7 +29,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
     leftRunning,
     unfenceable,
     connection: link,
-  } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
+  } = (await readStatus(connection)).nodes.find((entry) => entry.name === node) ?? {};
   if (state === "offline" || state === "unclean" || (link !== undefined && state === "pending")) {
     const risks =
       unfenceable === undefined ? [] : [{ code: "unfenceable", text: `${node} cannot be fenced. ${unfenceable}` }];

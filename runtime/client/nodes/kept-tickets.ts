@@ -1,4 +1,5 @@
-// Carries the tickets of the last running node of an earlier release through `stop --keep-services`
+// Saves the tickets when the last running node stops with `stop --keep-services`, if that node runs an earlier release,
+// which keeps tickets only in memory. They are copied into a node attribute, which the node stores with its state
 // (model/records/kept-tickets.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
@@ -25,13 +26,16 @@ export async function keepTickets(session: Session, cib: Element, report: Status
     );
 }
 
-/** Returns false if they will not be in the node's kept state, which it records only with quorum and services. */
+/**
+ * Copies the tickets into the attribute. False if that fails, or if the node will not store its state: it does so only
+ * with quorum and with services that keep running.
+ */
 async function recordTickets(session: Session, cib: Element, { node, standing }: StatusReport): Promise<boolean> {
   const boot = containerBootId();
   const hasServices = leftRunning(cib).some((left) => left.node === node.name);
   if (node.featureLevel < FEATURES.keptState || standing?.primary !== true || !hasServices || boot === "") return false;
 
-  // Other stops do not need its schemas.
+  // Imported on demand, because other stops do not need the module's schemas.
   const { copyTickets, KEPT_TICKETS: name } = await import("../../model/records/kept-tickets.ts");
   const value = copyTickets(cib, node.incarnation, boot);
   try {

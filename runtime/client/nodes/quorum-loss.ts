@@ -36,13 +36,15 @@ export async function checkQuorumLoss(
   const where = staying.length === 0 ? "" : ` on ${namesOf(staying)}`;
   const condition = isCertain ? "" : ", unless autoTieBreaker or a quorum device keeps it";
   const loss = `Without ${gone}, quorum is lost${where} (${outlook.votes} of ${outlook.expectedVotes} votes)${condition}.`;
-  // Another node may yet withdraw its announcement, so its services count.
+  // Count the services of the other stopping nodes too: such a node may yet withdraw its announcement.
   const stoppingNames = stopping.map(({ name }) => name);
   const lines = await interruptions(withKeeping(cib, stoppingNames, false), node.name);
+
   if (lines.length === 0) return [`${loss} Nothing is started or recovered until it is back.`, ...onReturn];
   const text = `${loss} Services there then stop (no-quorum-policy):`;
   if (isForced || !isCertain) return [[text, ...lines].join("\n"), ...onReturn];
-  const absent = nodes.some((one) => one.votes > 0 && !members.includes(one))
+
+  const absent = nodes.some((entry) => entry.votes > 0 && !members.includes(entry))
     ? "Start the missing nodes first, or run"
     : "First run";
   const remedy = `${absent} "systole maintenance on" to keep all services running. --force stops ${node.name} anyway.`;
@@ -53,20 +55,26 @@ function namesOf(nodes: readonly NamedNode[]): string {
   return nodes.map(({ name }) => name).join(", ");
 }
 
-/** A node manages its kept services again when it returns, so no-quorum-policy applies to them. */
+/**
+ * Warns that the services which a node keeps running stop if it returns without quorum: it manages them again when it
+ * returns, so no-quorum-policy applies to them.
+ */
 function returnWarnings(cib: Element, node: string): string[] {
   const { noQuorumPolicy } = propertiesOf(cib, momentNow());
   if (noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore") return [];
   const kept = leftRunning(withKeeping(cib, [node], true));
   const keepingNodes = kept.map((left) => left.node);
   const unmanaged = leftRunning(withKeeping(cib, keepingNodes, false));
-  if (kept.every((one) => one.resources.every((id) => isLeftOn(unmanaged, id, one.node)))) return [];
+  if (kept.every((entry) => entry.resources.every((id) => isLeftOn(unmanaged, id, entry.node)))) return [];
   return [
     `A node that returns without quorum stops the services that it has kept (no-quorum-policy), so start the stopped nodes together. To prevent this, run "systole maintenance on" before you stop so many nodes.`,
   ];
 }
 
-/** Sets or removes the announcement. A value of "false" would override the node's permanent maintenance. */
+/**
+ * Sets or removes the transient `maintenance` attribute, by which a node announces that it keeps its services running.
+ * It is removed rather than set to "false", which would override the node's permanent maintenance.
+ */
 function withKeeping(cib: Element, nodes: readonly string[], isKeeping: boolean): Element {
   const without = (part: Element): Element =>
     withChildren(part, part.children.filter(({ attributes }) => attributes["name"] !== "maintenance").map(without));
@@ -76,7 +84,7 @@ function withKeeping(cib: Element, nodes: readonly string[], isKeeping: boolean)
 
 /** The stops, demotions and fencing that a loss of quorum would cause, one line each. */
 async function interruptions(cib: Element, node: string): Promise<readonly string[]> {
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { disruptions } = await import("../change/plan.ts");
   const { plannedLines } = await import("../../formats/simulate/report.ts");
   const kept = withKeeping(cib, [node], true);

@@ -1,4 +1,5 @@
-// Warnings about members that answer, and wait for their fence.
+// Warnings for the stop of a node while a member that still responds is waiting to be fenced, as after a restart
+// without a clean stop.
 
 import { someNames } from "../../advice/forecast/wording.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
@@ -9,7 +10,10 @@ export function restartedNodes({ nodes }: ClusterStatus): string[] {
   return nodes.filter(({ restartedUnclean }) => restartedUnclean).map(({ name }) => name);
 }
 
-/** The quorum stops protecting a node that shuts down, and what is blocked there cannot be stopped. */
+/**
+ * Warns that a node with blocked services will be fenced if it stops. A fence can be put off because the others need
+ * the node's vote, but not once the node shuts down, and its blocked services cannot be stopped.
+ */
 export function releasedFenceDangers({ nodes, resources }: ClusterStatus, leaving: string): string[] {
   const { waitingFence } = nodes.find(({ name }) => name === leaving) ?? {};
   const isBlocked = ({ activities, members }: ResourceStatus): boolean =>
@@ -21,7 +25,10 @@ export function releasedFenceDangers({ nodes, resources }: ClusterStatus, leavin
   ];
 }
 
-/** Such a node cannot be probed, so it holds up every start. It cannot leave either. */
+/**
+ * Warns if a node has restarted without a clean stop. Until it is fenced, it cannot be probed, which holds up every
+ * start, and it cannot leave.
+ */
 export function awaitedFenceDangers(status: ClusterStatus, leaving: string): string[] {
   const restarted = restartedNodes(status);
   if (restarted.length === 0) return [];

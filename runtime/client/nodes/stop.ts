@@ -26,7 +26,10 @@ import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { awaitedFenceDangers, releasedFenceDangers } from "./restarted.ts";
 
-/** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
+/**
+ * How long to wait for the announcement, the transient attribute that tells the other nodes of the stop. It is written
+ * within milliseconds, unless the coordinator changes meanwhile.
+ */
 const ANNOUNCE_TIMEOUT_MS = 5_000;
 const WITHDRAW_PAUSE_MS = 200;
 
@@ -39,7 +42,9 @@ export interface StopNodeOptions extends PreviewOptions, Pick<ApplyOptions, "onD
 
 export interface StoppingNode {
   readonly node: string;
-  /** The node waits beside nodes of an older release. It manages no services, so it stops and moves none. */
+  /**
+   * The node has not joined, because its peers run too old a release. It manages no services, so none stops or moves.
+   */
   readonly isWaiting?: boolean;
   /** The node or the cluster is in maintenance, so no service stops or moves. */
   readonly isInMaintenance?: boolean;
@@ -67,6 +72,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
   const kept = (cib && leftRunning(withShutdown(cib, node)))?.find((left) => left.node === node)?.resources ?? [];
+
   await session.call("shutdown", { who: session.who }, { timeoutMs: QUERY_TIMEOUT_MS });
   return {
     node,
@@ -79,7 +85,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
       return report === undefined || isAnnounced(report);
     },
     async settled(waitOptions) {
-      // The scheduler is large.
+      // Imported on demand, because the scheduler is large.
       const { awaitGoal } = await import("../wait/await-goal.ts");
       const before = cib ?? emptyCib();
       const goal = { kind: "shut-down", node, otherwise: `The request to stop ${node} stays in force.` } as const;
@@ -141,12 +147,14 @@ async function unmanageServices(
     "stop while its services keep running",
     'Use "systole stop": the services then move to other nodes first.',
   );
+
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
   await setAttribute(session, "maintenance", "true");
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
+
   if (cib !== undefined && report !== undefined) (await keepTickets(session, cib, report)).forEach(warn);
   if (cib !== undefined && mayRebalance(cib))
     warn(
@@ -154,7 +162,7 @@ async function unmanageServices(
     );
 }
 
-/** A transient one of the connected node. Null deletes it. */
+/** Sets a transient attribute of the connected node. Null deletes it. */
 async function setAttribute(session: Session, name: string, value: string | null): Promise<void> {
   const { node } = session.hello;
   const body = { request: "attribute", node, name, value, dampeningMs: 0 } as const;
@@ -181,8 +189,9 @@ async function awaitAnnouncement(session: Session): Promise<StatusReport | undef
 
 /**
  * Waits until the CIB shows the announcement, because the node would otherwise stop its services: an earlier release
- * answers before the commit. Announcements are written in one order, so of two nodes that stop at once, at least one
- * sees the other's in its check of the quorum.
+ * answers before the commit. With `checksQuorum`, checks the quorum again and returns the new warnings: announcements
+ * are written in one order, so of two nodes that stop at once, at least one sees the other's. If either step fails, the
+ * announcement is withdrawn.
  */
 async function confirmAnnouncement(session: Session, checksQuorum: boolean): Promise<readonly string[] | undefined> {
   const report = await awaitAnnouncement(session);
@@ -203,7 +212,10 @@ async function confirmAnnouncement(session: Session, checksQuorum: boolean): Pro
   }
 }
 
-/** Repeats the request until its effect is seen, because the other node that stops may be the coordinator. */
+/**
+ * Withdraws the announcement. The request is repeated until its effect is seen, because the coordinator may be the
+ * other node that is stopping. False on timeout.
+ */
 async function withdraw(session: Session): Promise<boolean> {
   for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS, throttleMs: WITHDRAW_PAUSE_MS })) {
     await setAttribute(session, "maintenance", null).catch(() => {});

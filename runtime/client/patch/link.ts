@@ -16,7 +16,7 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 import { RETRY, type State } from "./obstacles.ts";
 
-/** A turn takes tens of seconds, and every waiting node polls. */
+/** Polling can be slow, because a turn takes tens of seconds, and should be, because every waiting node polls. */
 const POLL_MS = 750;
 
 /** An attempt that fails with one of these is repeated. */
@@ -45,13 +45,13 @@ export interface LinkOptions extends Pick<WaitOptions, "signal" | "onProgress"> 
 export interface RetryOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** How long a final obstacle must last. */
+  /** How long an obstacle that is marked as final must last before the wait fails. */
   readonly graceMs?: number;
-  /** How long there must be no obstacle. */
+  /** How long there must be no obstacle before the wait succeeds. */
   readonly stableMs?: number;
 }
 
-/** It must be safe to repeat, also after it has succeeded. */
+/** One try of a step, which returns what prevents it, if anything. It must be safe to repeat, also after a success. */
 export type Attempt = (state: State, session: Session) => Obstacle | undefined | Promise<Obstacle | undefined>;
 
 export class Link {

@@ -1,4 +1,5 @@
-// Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O.
+// Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O. An obstacle is
+// temporary if waiting may remove it, and final otherwise.
 
 import type { QuorumInput } from "../../advice/forecast/survivors.ts";
 import { blocks, type Problem, problemLine } from "../../advice/problem.ts";
@@ -32,10 +33,10 @@ export interface State extends QuorumInput {
   readonly now: Snapshot;
 }
 
-/** A switchover counts for more than any usual number of moves. */
+/** The load of a primary in `loadsOf`: a switchover counts for more than any usual number of moves. */
 const PRIMARY_LOAD = 1_000;
 
-/** The attempt is repeated, without a new message. */
+/** An obstacle that repeats the attempt without a new message. */
 export const RETRY = temporary(problem("still-working", ""));
 
 export function quorumObstacle(node: string): Obstacle {
@@ -46,7 +47,7 @@ function statusOf({ status }: Snapshot, node: string): NodeStatus | undefined {
   return status.nodes.find(({ name }) => name === node);
 }
 
-/** Without fence devices, which work even if no node monitors them. */
+/** The services, without fence devices, which work even if no node monitors them. */
 function servicesOf(now: Snapshot): string[] {
   return now.services.filter((id) => now.configured(id)?.config.attributes["class"] !== "stonith");
 }
@@ -59,7 +60,10 @@ function primariesOf(now: Snapshot, id: string): string[] {
   return now.observed(id).flatMap(({ role, node }) => (role === "Promoted" ? node : []));
 }
 
-/** What the drain of each online member would interrupt. It is 0 for a standby. */
+/**
+ * A weight for what the drain of each online member would interrupt: PRIMARY_LOAD for each primary, 0 for another
+ * instance of a clone, and 1 for any other service.
+ */
 export function loadsOf(now: Snapshot): Map<string, number> {
   const loadOf = (id: string, node: string): number => {
     if (primariesOf(now, id).some((primary) => now.isOn({ node: primary }, node))) return PRIMARY_LOAD;
@@ -99,7 +103,7 @@ export async function drainObstacle(state: State): Promise<Obstacle | undefined>
   return degraded === undefined ? await moveObstacle(state) : temporary(degradationProblem(degraded));
 }
 
-/** What the state of the other nodes cannot change, so that it is known even during another node's turn. */
+/** The obstacles that do not depend on the state of other nodes, and so are known even during another node's turn. */
 export function configurationObstacle({ now, node, moment }: State): Obstacle | undefined {
   if (now.status.maintenance) return final(restated("override", "The cluster is in maintenance."));
   if (statusOf(now, node)?.maintenance) return final(restated("override", `${node} is in maintenance.`, node));
@@ -120,6 +124,7 @@ export function configurationObstacle({ now, node, moment }: State): Obstacle | 
   );
 }
 
+/** Waits for the cluster to settle: no node is between online and offline, and no work is pending. */
 export function workObstacle({ report, now }: State): Obstacle | undefined {
   const changing = now.status.nodes.find(({ state }) => state !== "online" && state !== "offline");
   if (changing !== undefined)
@@ -129,7 +134,7 @@ export function workObstacle({ report, now }: State): Obstacle | undefined {
     : temporary(problem("still-working", "The cluster is still working."));
 }
 
-/** Nothing is absent or impaired, so what the cluster cannot do now it cannot do later either. */
+/** Whether all other nodes are in service, without failures or moves. If so, waiting will not remove an obstacle. */
 function isWhole({ now: { status }, node }: State): boolean {
   const others = status.nodes.filter(({ name, kind }) => name !== node && kind !== "ping");
   return (
@@ -139,7 +144,10 @@ function isWhole({ now: { status }, node }: State): boolean {
   );
 }
 
-/** The others must keep quorum, fencing and their writes. Even without a reboot, the command may restart the node. */
+/**
+ * Why the cluster cannot do without the node: the others must keep quorum, fencing, and enough replicas to confirm
+ * writes. This applies even without a reboot, because the patch command may restart the node.
+ */
 function absenceObstacle(state: State, services: readonly string[]): Obstacle | undefined {
   const { now, node, report } = state;
   const { members, backendVotes } = report.standing.view;
@@ -160,6 +168,8 @@ function absenceObstacle(state: State, services: readonly string[]): Obstacle | 
   const stalled = services.find((id) => {
     const remaining = now.observed(id).filter((activity) => !now.isOn(activity, node));
     const needed = neededReplicas(now, id);
+
+    // One of the remaining instances is the primary.
     return needed > 0 && remaining.length - 1 < needed;
   });
   if (stalled === undefined) return undefined;
@@ -183,7 +193,7 @@ async function moveObstacle(state: State): Promise<Obstacle | undefined> {
   const risks = risksOf(change, { kind: "vacated", node }).filter(
     ({ code, subjects }) => code === "fencing-lost" || subjects.some((id) => services.includes(id)),
   );
-  // A replica gets its promotion score some time after its start.
+  // A missing candidate for promotion is temporary: a replica gets its promotion score some time after its start.
   const isFinal = isWhole(state) && !risks.some(({ code }) => code === "not-promoted");
   const found = risks.map(riskProblem).find(blocks("patch")) ?? (await unreadyTargets(change)).find(blocks("patch"));
   return found && { problem: { ...found, message: `Without ${node}, ${problemLine(found)}` }, isFinal };
@@ -212,7 +222,7 @@ export function drainedObstacle(state: State, before: Snapshot): Obstacle | unde
   );
   if (down !== undefined) return final(problem("not-drained", `${down} does not serve on any other node.`, down));
 
-  // The cluster may need this node, so it does not wait in standby for a repair.
+  // Any obstacle is final here: the cluster may need this node, so it must not wait in standby for a repair.
   const obstacle = configurationObstacle(state) ?? absenceObstacle(state, moved);
   return obstacle && final(obstacle.problem);
 }

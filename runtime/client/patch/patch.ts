@@ -16,7 +16,7 @@ import { readRecord, writeRecord } from "./record.ts";
 import { retreat } from "./retreat.ts";
 import { PHASE_MS, Turn, WRITE_TIMEOUT_MS } from "./turn.ts";
 
-/** A night's maintenance window. */
+/** The default wait for the turn: a night's maintenance window. */
 const QUEUE_TIMEOUT_MS = 4 * 3_600_000;
 
 export interface PatchOptions extends LinkOptions {
@@ -57,7 +57,7 @@ export async function patchNode(options: PatchOptions): Promise<PatchResult> {
       await undrain(turn, options);
       if (hasCode(error, "patch-halted")) throw error;
 
-      // The details of a failed wait would say that the standby stays in force.
+      // Pass only the error's text: the details of a failed wait would wrongly say that the standby stays in force.
       const failure = await turn.halt(`The command was not run. ${errorText(error)}`);
       await retreat(link, snapshotOf(drain.before), node);
       throw failure;
@@ -143,7 +143,10 @@ async function finish(turn: Turn): Promise<PatchResult> {
   return { node, state: "patched", summary: `${node} is patched, and ${standing}.` };
 }
 
-/** The command has succeeded, so a cluster that needs the node gets it back. */
+/**
+ * Begins the reboot phase. If the cluster cannot spare the node, returns it to service, which is safe because the
+ * command has succeeded.
+ */
 async function prepareReboot(turn: Turn, drain: Applied, options: LinkOptions): Promise<void> {
   try {
     await turn.beginSpared("rebooting", drain);
@@ -154,7 +157,7 @@ async function prepareReboot(turn: Turn, drain: Applied, options: LinkOptions): 
   }
 }
 
-/** Its own failure must not hide the one that has led to it. */
+/** Undoes the drain. If that fails, it only warns, so as not to hide the error that has led here. */
 async function undrain(turn: Turn, { onProgress }: LinkOptions): Promise<void> {
   await turn.undrain().catch((error: unknown) => {
     onProgress?.({ kind: "warning", text: `${turn.node} may still be in standby: ${errorText(error)}` });

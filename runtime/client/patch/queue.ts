@@ -1,16 +1,20 @@
-// Decides whose turn it is, and computes each next value of the record. No I/O. See docs/internals/patching.md.
+// Decides whose turn it is, and computes each next value of the record. No I/O. See docs/internals/patching.md. The
+// record is a cluster property that names the node that has the turn to be patched, and the waiting nodes.
 
 import type { PatchRecord, PatchTurn } from "../../model/records/patch-turn.ts";
 
-/** Ansible and timers start the nodes within this of each other. */
+/** How long a node waits for less loaded nodes to join the queue. Ansible and timers start all nodes within this. */
 export const GATHER_MS = 8_000;
-/** A waiting node takes a free turn within seconds, unless its command was killed or it cannot be spared. */
+/**
+ * How long a node lets a less loaded node in the queue go first. That node takes a free turn within seconds, unless its
+ * command was killed or it cannot be spared.
+ */
 export const PASS_OVER_MS = 20_000;
 
 export interface Waiter {
   readonly node: string;
   readonly waitedMs: number;
-  /** Since the turn has been free while this node could be spared. */
+  /** How long the turn has been free while this node could be spared. */
   readonly readyMs: number;
 }
 
@@ -28,7 +32,10 @@ export function withWaiter(record: PatchRecord, node: string): PatchRecord {
   return record.waiting.includes(node) ? record : { ...record, waiting: [...record.waiting, node] };
 }
 
-/** Takes the turn if it is free. That empties the queue, which only the commands that still run join again. */
+/**
+ * Takes the turn if it is free. That empties the queue, to drop the nodes whose commands were killed: the others join
+ * it again.
+ */
 export function withTurn(record: PatchRecord, turn: PatchTurn): PatchRecord {
   return record.turn === undefined ? { turn, waiting: [] } : record;
 }

@@ -1,4 +1,4 @@
-// Reads and writes the record of the turn.
+// Reads and writes the patch record: the cluster property that says which node has the turn, and which nodes wait.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -23,7 +23,8 @@ export function readRecord(cib: Element): PatchRecord {
 }
 
 /**
- * A compare-and-swap. A `Change` is none: it is sent again unchanged if only records differ.
+ * Writes the record as a compare-and-swap against `cib`. `Change` cannot do that: it sends its edits again unchanged if
+ * only the cluster's records have changed.
  * @throws SystoleError `stale` if the configuration is no longer that of `cib`
  */
 export async function writeRecord(session: Session, cib: Element, record: PatchRecord, why: string): Promise<void> {

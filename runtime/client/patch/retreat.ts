@@ -1,5 +1,5 @@
 // Brings back the services that have failed where a drain has sent them. The cluster would keep restarting them there,
-// and never demotes a healthy primary for that.
+// and never demotes a healthy primary for that reason.
 
 import { problem } from "../../advice/table.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
@@ -14,7 +14,7 @@ import { drainFailures } from "./obstacles.ts";
 /** A former primary has to start, and catch up. */
 const RETURN_TIMEOUT_MS = 3 * 60_000;
 
-/** `before`: the cluster before the drain. It reports its own failures, which must not hide that of the drain. */
+/** `before` is the cluster before the drain. Errors become warnings, so that they do not hide the drain's failure. */
 export async function retreat(link: Link, before: Snapshot, node: string): Promise<void> {
   const warn = (error: unknown): void => {
     if (!(error instanceof SystoleError)) throw error;
@@ -27,7 +27,7 @@ export async function retreat(link: Link, before: Snapshot, node: string): Promi
   for (const { resource } of failures) await moveBack(link, before, resource, node).catch(warn);
 }
 
-/** The move stays until it expires, because a preference could send the service away again. */
+/** Moves a service back. The constraint stays until it expires, or a preference could send the service away again. */
 async function moveBack(link: Link, before: Snapshot, resource: string, node: string): Promise<void> {
   const { signal, onProgress } = link.options;
   const service = serviceOf(before, resource);

@@ -1,4 +1,5 @@
-// The steps of one node's turn. Each verifies first that the turn is still this run's.
+// The steps of one node's turn to be patched: queue, drain, run the command, and return to service. Each step verifies
+// first that this run still has the turn.
 
 import assert from "node:assert/strict";
 import { problem } from "../../advice/table.ts";
@@ -38,16 +39,18 @@ import {
 import { activeTurn, predecessorOf, withoutRun, withTurn, withUpdate, withWaiter } from "./queue.ts";
 import { readRecord, writeRecord } from "./record.ts";
 
-/** Longer than the stop of a node may take (shutdown-escalation), and than usual upgrades and boots. */
+/**
+ * The limit for each phase: longer than the stop of a node may take (shutdown-escalation), or a usual upgrade or boot.
+ */
 export const PHASE_MS = 30 * 60_000;
 /** For the writes that end a run: enough for a restart of the node, or a new coordinator. */
 export const WRITE_TIMEOUT_MS = 30_000;
-/** After a boot, or the stop of a service, a check can fail for some seconds. */
+/** How long a final obstacle is tolerated. After a boot or the stop of a service, a check can fail for some seconds. */
 const GRACE_MS = 12_000;
 const RECHECK_MS = 5_000;
-/** A node delays the report of a monitor by up to a second, and until then its instance looks healthy. */
+/** How long the returned node must look healthy. A node delays the report of a failed monitor by up to a second. */
 const HEALTHY_MS = 2_000;
-/** A service that an update has broken often starts, and exits moments later. */
+/** How long moved services are watched. A service that an update has broken often starts, and exits moments later. */
 const PROBATION_MS = 5_000;
 const MAX_HALT_CHARACTERS = 600;
 
@@ -89,7 +92,7 @@ export class Turn {
     let readySinceMs: number | undefined;
     let drain: Applied | undefined;
 
-    // A file may have been broken or repaired since the last checks.
+    // Renew the nodes' checks, because a file may have been broken or repaired since the last ones.
     await this.#link.until({ timeoutMs, signal: this.#link.options.signal }, (_, session) =>
       session.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).then(() => undefined),
     );
@@ -99,7 +102,7 @@ export class Turn {
       const record = readRecord(cib);
       if (record.turn?.halt !== undefined) throw refused("patch-halted", haltText(record.turn.node, record.turn.halt));
 
-      // After a write with an unknown outcome, it may have the turn already.
+      // After a write with an unknown outcome, this run may have the turn already.
       if (record.turn?.id !== id) {
         if (record.turn !== undefined) readySinceMs = undefined;
         const obstacle = await queueObstacle(state, record, () =>
@@ -140,7 +143,7 @@ export class Turn {
     return { id, node, phase: "draining", dueEpochMs: Date.now() + PHASE_MS, ...origin };
   }
 
-  /** After a veto, another node may be the one that can be spared. */
+  /** Puts the node in standby. After a veto it gives up the turn, because another node may be able to go first. */
   async #enterStandby(session: Session): Promise<Applied> {
     try {
       return await drainNode(session).apply({ reason: "systole patch" });
@@ -175,11 +178,11 @@ export class Turn {
     this.#link.options.onProgress?.({ kind: "step", text: `Checking ${node}, and returning it to service.` });
     await this.#step((state, session) => this.#begin("returning", state, session));
 
-    // A package's scripts may have started a service. The cluster stops what the probes find.
+    // Probe the node, because a package's scripts may have started a service. The cluster stops what the probes find.
     const probe = (session: Session) => cleanupResources(session, { node }).then(() => undefined);
     await this.#step((state, session) => workObstacle(state) ?? probe(session));
 
-    // Some agents report such a copy as a failure, which is obsolete once it is stopped.
+    // Some agents report such a service as a failed probe. Once it is stopped, a second cleanup clears that failure.
     const hasFailedProbe = ({ now }: State): boolean =>
       now.status.failedOperations.some((failure) => now.isOn(failure, node) && failure.operation === "probe");
     await this.#step((state, session) => workObstacle(state) ?? (hasFailedProbe(state) ? probe(session) : undefined));
@@ -197,7 +200,10 @@ export class Turn {
     return isStandby;
   }
 
-  /** The results from before the command say nothing, so the first attempt only renews them. */
+  /**
+   * Waits until the node passes its preflight checks. The results from before the command are outdated, so the first
+   * attempt only renews them.
+   */
   async #awaitPreflights(): Promise<void> {
     let renewedMs: number | undefined;
     await this.#step(async (state, session) => {
@@ -245,7 +251,7 @@ export class Turn {
     return new SystoleError("patch-failed", haltText(this.node, halt), { details, cause });
   }
 
-  /** It also runs after Ctrl-C. */
+  /** Writes the record at the end of a run. It ignores the abort signal, so that it also works after Ctrl-C. */
   #end(next: (record: PatchRecord) => PatchRecord, why: string): Promise<void> {
     return this.#link.until({ timeoutMs: WRITE_TIMEOUT_MS }, async ({ now: { cib } }, session) => {
       await writeRecord(session, cib, next(readRecord(cib)), why);

@@ -23,7 +23,7 @@ import { PluginError } from "../../plugin-host/plugin-error.ts";
 export interface PluginBundle extends Bundle {
   readonly source: string;
   readonly version?: string;
-  /** Those that a packed plugin brings along. */
+  /** The signatures that a packed plugin brings along. */
   readonly signatures?: readonly string[];
 }
 

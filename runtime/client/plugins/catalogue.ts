@@ -39,7 +39,10 @@ function bareName(name: string): string {
   return name.replace(/^(ocf|stonith):systole:|^systole:/, "");
 }
 
-/** A plugin that failed to load has no name or kind, so it is matched by its file name. */
+/**
+ * Finds a plugin by its name or reference. A plugin that failed to load has no name or kind, so it is matched by its
+ * file name.
+ */
 export function selectPlugin(plugins: readonly Plugin[], name: string, kind?: string): Plugin | undefined {
   const usable = plugins.filter(
     (plugin) =>
@@ -48,7 +51,7 @@ export function selectPlugin(plugins: readonly Plugin[], name: string, kind?: st
       (kind === undefined || plugin.kind === kind),
   );
   const unknown = plugins.filter(
-    (plugin) => plugin.kind === "unknown" && [name, bareName(name)].some((one) => isFileOf(plugin, one)),
+    (plugin) => plugin.kind === "unknown" && [name, bareName(name)].some((candidate) => isFileOf(plugin, candidate)),
   );
   const same = usable.length > 0 ? usable : unknown;
 

@@ -7,7 +7,7 @@ import { errorText, systemCode } from "../../os/errors.ts";
 import { TARBALL_LIMITS, TrustStore } from "../../plugin-host/bundling.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
-/** For all requests together. The largest tarball needs a little over 1 Mbit/s. */
+/** The limit for a download with all its redirects. The largest tarball then needs a little over 1 Mbit/s. */
 const DOWNLOAD_TIMEOUT_MS = 120_000;
 const MAX_REDIRECTS = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];

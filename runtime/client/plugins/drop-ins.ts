@@ -7,7 +7,7 @@ import { refused } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
 import type { SignedBundle } from "./bundle.ts";
 
-/** The node bundles new drop-ins before it responds. */
+/** Long, because the node bundles new drop-ins before it responds. */
 const LIST_TIMEOUT_MS = 300_000;
 
 export async function listDropIns(connection: Connection): Promise<readonly DropIn[]> {
@@ -22,8 +22,8 @@ export async function findDropIn(
   kind: string | undefined,
 ): Promise<DropIn | undefined> {
   const all = await listDropIns(connection);
-  const named = all.filter((one) => one.name === name && (kind === undefined || one.kind === kind));
-  if (new Set(named.map((one) => one.kind)).size > 1)
+  const named = all.filter((dropIn) => dropIn.name === name && (kind === undefined || dropIn.kind === kind));
+  if (new Set(named.map((dropIn) => dropIn.kind)).size > 1)
     throw refused("ambiguous", `There are several drop-ins "${name}". Choose one with --kind.`);
   const found = named.find(({ state }) => state === "refused") ?? named[0];
   if (found !== undefined) return found;

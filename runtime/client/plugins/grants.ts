@@ -15,14 +15,14 @@ export function grantsWithout(
   without: readonly string[],
   name: string,
 ): PermissionPatterns {
-  for (const one of without) {
-    const [kind = "", ...rest] = one.split(":");
+  for (const withheld of without) {
+    const [kind = "", ...rest] = withheld.split(":");
     const pattern = rest.join(":");
     const known = patternsOf(permissions, kind);
     if (rest.length === 0 ? known.length > 0 : known.includes(pattern)) continue;
     throw refused(
       "not-found",
-      `${name} does not ask for ${one}, so there is nothing to withhold. It asks for ${Object.keys(permissions).join(", ") || "nothing"}.`,
+      `${name} does not ask for ${withheld}, so there is nothing to withhold. It asks for ${Object.keys(permissions).join(", ") || "nothing"}.`,
     );
   }
   return filterPatterns(
@@ -42,8 +42,9 @@ export function withheldOf(permissions: PermissionPatterns, grants: PermissionPa
 }
 
 /**
- * The installed version, with its patterns as the new one spells them where only a placeholder was renamed. Otherwise a
- * withheld permission would come back under the new name.
+ * Rewrites the installed version's permission patterns as the new version spells them, where they differ only in the
+ * placeholder of a renamed parameter, such as `{dir}` and `{directory}`. Otherwise a withheld permission would be
+ * granted again under its new spelling.
  */
 export function respelled(
   installed: LockedPlugin,
@@ -58,7 +59,8 @@ export function respelled(
     );
   const respell = (all: PermissionPatterns): PermissionPatterns => {
     const entries = Object.entries(all).map(([kind, patterns]) => {
-      const same = (pattern: string) => patternsOf(requested, kind).filter((one) => meaning(one) === meaning(pattern));
+      const same = (pattern: string) =>
+        patternsOf(requested, kind).filter((candidate) => meaning(candidate) === meaning(pattern));
       return [kind, patterns.flatMap((pattern) => (same(pattern).length > 0 ? same(pattern) : pattern))] as const;
     });
     return Object.fromEntries(entries);

@@ -41,7 +41,7 @@ export interface PluginResult {
   readonly version: CibVersion;
   readonly warnings: readonly string[];
   readonly review?: Review;
-  /** Of an update or a rollback. Absent if one of the versions cannot be loaded. */
+  /** How an update or a rollback changes the parameters. Absent if one of the versions cannot be loaded. */
   readonly parameters?: readonly ParameterChange[];
 }
 
@@ -81,7 +81,7 @@ export interface UpdateOptions extends PluginOptions {
   readonly canaryMs?: number;
 }
 
-/** No resource is restarted. */
+/** Replaces a plugin's code after a trial of the new version. No resource is restarted. */
 export async function updatePlugin(
   session: Session,
   signed: SignedBundle,
@@ -107,8 +107,12 @@ export async function approvePlugin(
       "not-found",
       `${session.hello.node} has no drop-in "${name}". "systole plugin list" shows its drop-ins.`,
     );
+
+  // The cluster has this drop-in already, so there is nothing to change.
   if (dropIn?.state === "approved" && options.without === undefined)
     return commit(session, options, () => plan([], dropIn.text));
+
+  // Install the drop-in's code. If it is installed and only waits for approval, the grants below suffice.
   if (dropIn !== undefined && dropIn.state !== "approved" && (isNew || dropIn.state !== "pending"))
     return (isNew ? addPlugin : updatePlugin)(session, await fetchDropIn(session, dropIn), options);
 
@@ -162,7 +166,7 @@ export async function removePlugin(session: Session, name: string, options: Plug
   });
   // The plugin is already removed, so a failure here must not fail the operation.
   const warnings = (await listDropIns(session).catch(() => []))
-    .filter((one) => one.name === name && one.state === "pending")
+    .filter((dropIn) => dropIn.name === name && dropIn.state === "pending")
     .map(({ file }) => `${file} is still there and is offered again. Delete it on each node.`);
   return { ...result, notes: [...result.notes, ...warnings], warnings };
 }

@@ -26,7 +26,7 @@ export interface InventoryPlugin extends Omit<ListedPlugin, "permissions" | "ori
    * `outdated`: its current version is refused, and an earlier one runs. `missing`: it is used, but this node lacks it.
    */
   readonly state: "usable" | "outdated" | "unusable" | "unapproved" | "missing";
-  /** Both are absent for a missing plugin. */
+  /** `origin` and `trust` are absent for a missing plugin. */
   readonly origin?: ListedPlugin["origin"];
   readonly trust?: ListedPlugin["trust"];
   /** Ids of resources, or of alerts. */
@@ -45,7 +45,7 @@ export interface InventoryPlugin extends Omit<ListedPlugin, "permissions" | "ori
 export interface Inventory {
   readonly node: string;
   readonly plugins: readonly InventoryPlugin[];
-  /** Scripts, units and fence agents. */
+  /** The agents in use that are not plugins: scripts, units and fence agents. */
   readonly otherAgents: readonly { readonly agent: string; readonly users: readonly string[] }[];
 }
 
@@ -73,9 +73,10 @@ export function inventoryOf(listed: readonly ListedPlugin[], cib: Element): Omit
   });
   const missing = used
     .filter(
-      ({ kind, name }) => !installed.some((one) => one.kind === kind && one.name === name && one.users.length > 0),
+      ({ kind, name }) =>
+        !installed.some((entry) => entry.kind === kind && entry.name === name && entry.users.length > 0),
     )
-    .map((one): InventoryPlugin => ({ ...MISSING, ...one, name: plainText(one.name) }));
+    .map((entry): InventoryPlugin => ({ ...MISSING, ...entry, name: plainText(entry.name) }));
   return { plugins: [...installed, ...missing], otherAgents: others };
 }
 
@@ -106,11 +107,11 @@ function usersOf(cib: Element) {
 
 function idsBy(elements: readonly Element[], keyOf: (element: Element) => string | undefined): [string, string[]][] {
   const groups = new Map<string, string[]>();
-  for (const one of elements) {
-    const key = keyOf(one);
+  for (const config of elements) {
+    const key = keyOf(config);
     if (key === undefined) continue;
     const ids = groups.get(key) ?? [];
-    ids.push(one.attributes["id"] ?? "");
+    ids.push(config.attributes["id"] ?? "");
     groups.set(key, ids);
   }
   return [...groups];
@@ -143,7 +144,7 @@ function lockEntry({ sha512, version, source, signatures = [] }: PluginVersion, 
   };
 }
 
-/** These texts come from the plugin's author. */
+/** Replaces control characters from the texts that come from the plugin's author. */
 function withPlainTexts(plugin: ListedPlugin): ListedPlugin {
   const { name, file, summary, parameters, problem } = plugin;
   return {
@@ -151,7 +152,7 @@ function withPlainTexts(plugin: ListedPlugin): ListedPlugin {
     name: plainText(name),
     file: plainText(file),
     summary: oneLine(summary),
-    parameters: parameters.map((one) => ({ ...one, description: oneLine(one.description) })),
+    parameters: parameters.map((parameter) => ({ ...parameter, description: oneLine(parameter.description) })),
     ...given({ problem: problem && { ...problem, text: oneLine(problem.text, 2_000) } }),
   };
 }

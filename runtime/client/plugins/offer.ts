@@ -33,7 +33,7 @@ export async function offerBundle(connection: Connection, signed: SignedBundle):
 /** Refuses the name of a built-in plugin, or of one with full trust on the connected node. */
 export async function refuseTakenName(connection: Connection, { plugin }: Offer): Promise<void> {
   const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: OFFER_TIMEOUT_MS });
-  const sameName = plugins.filter((one) => one.kind === plugin.kind && one.name === plugin.name);
+  const sameName = plugins.filter((listed) => listed.kind === plugin.kind && listed.name === plugin.name);
   const isTrusted = sameName.some(({ trust }) => trust === "full trust");
   if (!isTrusted && !sameName.some(({ origin }) => origin === "bundled")) return;
   const owner = isTrusted ? `${connection.hello.node} has, with full trust,` : "Systole already includes";

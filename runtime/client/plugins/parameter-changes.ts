@@ -18,7 +18,7 @@ import { OFFER_TIMEOUT_MS } from "./offer.ts";
 type Parameters = readonly ParameterDescription[];
 
 export interface ParameterChange {
-  /** In the new version, unless it is removed. */
+  /** The parameter's name in the new version, or in the old version if it is removed. */
   readonly name: string;
   /** `required`, `optional`, `secret` and `not-secret` say what it has become. */
   readonly change:
@@ -33,10 +33,12 @@ export interface ParameterChange {
     | "type"
     | "default"
     | "limits";
-  /** The name, type, default or limits. For `added` the type, for `deprecated` the advice. */
+  /**
+   * The old and new name, type, default or limits. `after` is the type for `added`, and the advice for `deprecated`.
+   */
   readonly before?: string;
   readonly after?: string;
-  /** The ids of those that set it. For `required` and `default`, of those that do not. */
+  /** The ids of the resources or alerts that set the parameter; for `required` and `default`, of those that do not. */
   readonly affected: readonly string[];
 }
 
@@ -52,7 +54,7 @@ export async function describeVersion(
       (connection.hello.featureLevel ?? 1) >= FEATURES.pluginLifecycle
         ? await connection.call("plugin-version", { sha512 }, options)
         : await connection.call("plugin-list", {}, options);
-    return plugins.find((one) => one.name === name && one.file === sha512 && one.verbs.length > 0);
+    return plugins.find((plugin) => plugin.name === name && plugin.file === sha512 && plugin.verbs.length > 0);
   } catch (error) {
     if (hasCode(error, "plugin-invalid", "node-too-old")) return undefined;
     throw error;
@@ -68,7 +70,7 @@ export function changesInUse(
   return parameterChanges(before, after, isPluginKind(kind) ? configuredUses(cib, { kind, name }) : []);
 }
 
-/** The changes for which the test of an update refuses the configured parameters. It may refuse a value, too. */
+/** The changes that make the trial of an update refuse the configured parameters. It may also refuse a value. */
 export function breakingChanges(changes: readonly ParameterChange[], after: Parameters): ParameterChange[] {
   return changes.filter(({ change, before, affected }) => {
     const isUnknownName = change === "renamed" && !after.some(({ name }) => name === before);
@@ -102,23 +104,26 @@ export function parameterChanges(before: Parameters, after: Parameters, uses: re
     const setters = users(names);
     const others = users(names, false);
     const renamed = { name, change: "renamed", before: was.name, after: name, affected: users([was.name]) } as const;
-    const changes = differences(was, now).map((one) => {
-      const affected = one.change === "optional" ? [] : ["required", "default"].includes(one.change) ? others : setters;
-      return { name, ...one, affected };
+    const changes = differences(was, now).map((difference) => {
+      const affected =
+        difference.change === "optional" ? [] : ["required", "default"].includes(difference.change) ? others : setters;
+      return { name, ...difference, affected };
     });
     return was.name === name ? changes : [renamed, ...changes];
   });
 
-  const isRenamed = (name: string): boolean => kept.some((one) => one.change === "renamed" && one.before === name);
+  const isRenamed = (name: string): boolean =>
+    kept.some((entry) => entry.change === "renamed" && entry.before === name);
   const removed = before.filter(({ name }) => !accepted.has(name) && !isRenamed(name));
   return [...kept, ...removed.map(({ name }) => ({ name, change: "removed", affected: users([name]) }) as const)];
 }
 
+/** The old version's description of a parameter, under its present name or a former name. */
 function predecessorOf(name: string, renames: Renames, before: Parameters): ParameterDescription | undefined {
   const found = synonymsOf(name, renames)
-    .flatMap((synonym) => before.filter((one) => one.name === synonym))
+    .flatMap((synonym) => before.filter((parameter) => parameter.name === synonym))
     .at(-1);
-  return before.find((one) => one.name === found?.renamedTo) ?? found;
+  return before.find((parameter) => parameter.name === found?.renamedTo) ?? found;
 }
 
 function differences(

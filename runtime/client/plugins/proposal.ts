@@ -1,5 +1,6 @@
-// The changes of one entry of the plugin lock, each with its review, its tests and its approval. The `plugin` commands
-// and `config apply` share them.
+// Proposals to change one entry of the plugin lock: to add a plugin, update it, or set its permissions. Each has a
+// review for the operator, a step that runs the tests and asks for approval, and an edit. The `plugin` commands and
+// `config apply` share them.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
@@ -30,7 +31,7 @@ import { type Approver, type Review, ReviewError, requireApproval } from "./revi
 import { checkAddition, forceWarning, formatFailure, hasNewMembers, refuseFailed, runTrial } from "./trial.ts";
 
 export interface Proposal {
-  /** Before the tests. */
+  /** The review, without the results of the tests. */
   readonly review: Review;
   /** Runs the tests and asks for approval. Changes nothing, and throws if either fails. */
   admit(approve: Approver | undefined): Promise<Review>;
@@ -89,7 +90,9 @@ async function olderNodesWarning(session: Session, plugin: Offer["plugin"], opti
   return plugin.traits && `Warning: the older release on ${older.join(", ")} ignores the traits of ${plugin.name}.`;
 }
 
-/** Changes at most the record of the traits, which needs approval. */
+/**
+ * The proposal for code that is installed already. It changes at most the record of the traits, which needs approval.
+ */
 function proposeSameVersion(cib: Element, review: Review, edit: Proposal["edit"]): Proposal {
   const admit = async (approve: Approver | undefined): Promise<Review> => {
     if (orThrow(edit(cib)).edits.length > 0) await requireApproval(approve, review);
@@ -121,7 +124,7 @@ export async function proposeUpdate(
   const allowed = grantsWithout(version.permissions, without, name);
   const grants = regrants ? allowed : keepWithheld(before, allowed);
 
-  const added = parameters?.filter(({ change }) => change === "added").map((one) => one.name);
+  const added = parameters?.filter(({ change }) => change === "added").map((parameter) => parameter.name);
   const entry = { ...version, ...(force ? ({ unproven: true } as const) : {}), grants };
   const edit = (now: Element) => withPluginRecords(now, updatePluginEdits(now, kind, name, entry), plugin, added);
   const facts: Review = {
@@ -148,7 +151,7 @@ async function admitUpdate(
   { force, canaryMs = 0 }: TrialOptions,
 ): Promise<Review> {
   const { installed, warnings } = untested;
-  // Fail before the trial, which may take long.
+  // Without an approver, fail now rather than after the trial, which may take long.
   if (approve === undefined) await requireApproval(approve, untested);
 
   const trial = await runTrial(session, installed, version, { shadowMs: canaryMs });

@@ -33,7 +33,7 @@ export async function renameParameters(
 ): Promise<Change> {
   const { cib } = await queryCib(session);
   const locked = findLocked(cib, name, kind);
-  // A node that still runs the version before would not know the new names.
+  // Wait until all nodes use the current version: the previous version would not know the new names.
   if (!("refused" in locked) && !revert) await requireActive(session, locked, locked.current);
 
   const plugin = await findPlugin(session, name, kind);
@@ -49,11 +49,11 @@ async function reverted(session: Session, cib: Element, { kind, name, parameters
     throw refused("not-found", `The cluster has no earlier version of ${name} that it can load.`);
 
   const renames = renamesIn(parameters);
-  const known = earlier.parameters.map((one) => one.name);
-  const unknown = parameters.map((one) => one.name).filter((one) => !known.includes(one));
+  const known = earlier.parameters.map((parameter) => parameter.name);
+  const unknown = parameters.map((parameter) => parameter.name).filter((parameter) => !known.includes(parameter));
   return new Map(
     unknown.flatMap((from) => {
-      const to = known.find((one) => synonymsOf(from, renames).includes(one));
+      const to = known.find((candidate) => synonymsOf(from, renames).includes(candidate));
       return to === undefined ? [] : [[from, to]];
     }),
   );
@@ -66,7 +66,7 @@ export function renameEdits(cib: Element, { kind, name }: Pick<Plugin, "kind" | 
   const pairs = ownPairs(cib, (user) => KINDS[kind].usedBy(user) === name).flatMap(({ pair, path, user }) => {
     const { name: from = "", value } = pair.attributes;
     const to = renames.get(from);
-    // That reference finds its file by the parameter's name.
+    // Skip Pacemaker's `lrm://`: that reference finds its file by the parameter's name.
     return to === undefined || value === PACEMAKER_SECRET ? [] : [{ path, user, from, to }];
   });
   const edits = pairs.map(({ path, to }) => ({ edit: "set", path, attributes: { name: to } }) as const);
@@ -76,8 +76,8 @@ export function renameEdits(cib: Element, { kind, name }: Pick<Plugin, "kind" | 
   const edited = applyEdits(cib, edits);
   const left = configuredUses(edited.ok ? edited.cib : cib, { kind, name }).flatMap(({ id, parameters }) =>
     Object.keys(parameters)
-      .filter((one) => renames.has(one))
-      .map((one) => `${one} of ${id}`),
+      .filter((parameter) => renames.has(parameter))
+      .map((parameter) => `${parameter} of ${id}`),
   );
   const caution = `Not renamed, because other resources may share it, or it is a secret in cibsecret: ${[...new Set(left)].join(", ")}. Rename it with "systole cib apply".`;
   return withCautions(plan(edits, summary), left.length === 0 ? [] : [caution]);

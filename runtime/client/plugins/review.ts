@@ -15,7 +15,7 @@ export interface Review {
   readonly installed?: LockedPlugin;
   /** The permissions that an approval grants. */
   readonly grants: PermissionPatterns;
-  /** The traits of the installed version, if there is no `candidate`, whose offer has its own. */
+  /** The traits of the installed version. Only without a `candidate`, whose offer has the new traits. */
   readonly traits?: Offer["plugin"]["traits"];
   /** For new code: how its parameters differ. Absent if the installed version cannot be loaded. */
   readonly parameters?: readonly ParameterChange[] | undefined;

@@ -8,10 +8,12 @@ import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 
-/** In addition to the canary period. */
+/** The limit for a trial, in addition to the period in which both versions are compared (`shadowMs`). */
 export const TRIAL_TIMEOUT_MS = 120_000;
 
-/** A node fetches and compares a version before it switches, and retries every few seconds. */
+/**
+ * How long to wait for all nodes to switch. A node fetches and compares a version first, and retries every few seconds.
+ */
 const ACTIVATION_TIMEOUT_MS = 60_000;
 const ACTIVATION_POLL_MS = 200;
 
@@ -34,18 +36,18 @@ export function refuseFailed(trial: Trial): void {
 
 export function formatFailure({ text, nodes }: Trial): string {
   const against = nodes.filter(({ state }) => state === "refused" || state === "silent");
-  return `Nothing was changed: ${against.length === 0 ? text : against.map((one) => `On ${one.node}: ${one.text}`).join(" ")}`;
+  return `Nothing was changed: ${against.length === 0 ? text : against.map((result) => `On ${result.node}: ${result.text}`).join(" ")}`;
 }
 
 /**
- * A new plugin may replace one of the same name in a node's configuration file. A silent node runs the same test before
- * it switches.
+ * Tests a new plugin on all nodes, because it may replace a plugin of the same name from a node's configuration file. A
+ * node that does not respond is no obstacle: it runs the same test before it switches.
  */
 export async function checkAddition(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
   if (!knowsPurposes(connection)) return;
   const trial = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "add" });
   const nodes = trial.nodes.filter(({ state }) => state === "refused");
-  // `good` covers all nodes, so with a silent one it does not reveal the connected node's result.
+  // Only a refusal counts if a node was silent, because that alone makes `good` false.
   if (nodes.length > 0 || !trial.nodes.some(({ state }) => state === "silent")) refuseFailed({ ...trial, nodes });
 }
 
@@ -69,7 +71,9 @@ export async function requireActive(connection: Connection, plugin: PluginName, 
     if (good) return;
 
     if (performance.now() >= endMs) {
-      const others = nodes.filter(({ state }) => state !== "absent").map((one) => `On ${one.node}: ${one.text}`);
+      const others = nodes
+        .filter(({ state }) => state !== "absent")
+        .map((result) => `On ${result.node}: ${result.text}`);
       const details = [`On ${connection.hello.node}: ${text}`, ...others];
       throw refused("plugin-unproven", `Not all nodes use the cluster's version of ${plugin.name}.`, details);
     }

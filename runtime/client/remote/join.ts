@@ -60,7 +60,8 @@ export interface JoinedRemoteNode {
 }
 
 /**
- * On a machine that is this node already, it replaces the key. After a failure, it can be repeated with the same token.
+ * Joins with a token. On a machine that is this remote node already, it replaces the key. After a failure, it can be
+ * repeated with the same token.
  */
 export async function joinAsRemote(tokenText: string, options: RemoteJoinOptions = {}): Promise<JoinedRemoteNode> {
   const token = readToken(tokenText);
@@ -85,7 +86,7 @@ export function describeInvitation(token: Token) {
   return callInviter(token, call, isDescription);
 }
 
-/** Keeps the files that this node has already. */
+/** Writes the configuration and a key, unless this node has them already. */
 function writeFiles({ cluster, node, port }: RemoteDescription, options: RemoteJoinOptions): RemoteConfig {
   const { settings = [] } = options;
   const directory = resolve(options.directory ?? DEFAULT_DIRECTORY);
@@ -109,7 +110,7 @@ function writeFiles({ cluster, node, port }: RemoteDescription, options: RemoteJ
 
   makeDirectory(directory);
   makeDirectory(config.stateDirectory);
-  // The daemon needs a key to start. No member gets this one.
+  // The daemon needs a key to start. This key is provisional: `replaceKey` creates the key that the cluster gets.
   if (!hasKey(config)) writeRemoteKey(config.keyFile, newKey());
   if (isNew) writeFileAtomic(file, text, { mode: 0o600, durable: true });
   return config;
@@ -149,8 +150,8 @@ async function startDaemon(config: RemoteConfig, command: Command): Promise<stri
 }
 
 /**
- * The daemon reads its key for each connection, and the owner dials again once the cluster has the new one. Resolves
- * with whether the node is online.
+ * Writes a new key and sends it to the cluster. No restart is needed: the daemon reads its key for each connection, and
+ * the member that owns the connection dials again with the new key. Resolves with whether the node is online.
  */
 async function replaceKey(token: Token, { keyFile, node }: RemoteConfig): Promise<boolean> {
   const former = readRemoteKey(keyFile);

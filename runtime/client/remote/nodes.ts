@@ -33,11 +33,13 @@ import { createResource } from "../resources/create.ts";
 import { queryCib, type Session } from "../session.ts";
 
 const DEFAULT_VALIDITY_MS = 60 * 60_000;
-/** Every member syncs a file, and may be busy. */
+/** Long, because every member syncs a file to disk, and may be busy. */
 const KEY_TIMEOUT_MS = 60_000;
-/** The timeout is the detection time of the node. */
+/** The monitor of a new connection. Its timeout is how long it takes to detect the loss of the node. */
 const MONITOR = { interval: "10s", timeout: "5s" };
-/** Otherwise the loss of one connection makes the scheduler rebalance the others, in the middle of the failover. */
+/**
+ * Connections are sticky, or the loss of one would make the scheduler rebalance the others in the middle of a failover.
+ */
 const META = { "resource-stickiness": "1" };
 
 export interface InviteOptions {
@@ -95,7 +97,7 @@ export async function listRemoteNodes(connection: Connection): Promise<ListedRem
   });
 }
 
-/** A guest is fenced by stopping its machine. */
+/** Why a remote node cannot be fenced, if so. A guest node needs no device: it is fenced by stopping its machine. */
 function fenceGap(cib: Element, name: string): string | undefined {
   const moment = momentNow();
   if (remoteNodes(cib).get(name)?.kind !== "remote" || !propertiesOf(cib, moment).fencingEnabled) return undefined;
@@ -104,7 +106,10 @@ function fenceGap(cib: Element, name: string): string | undefined {
   return usableLevels(cib, moment, name, members).gap?.text;
 }
 
-/** Undefined if it is missing. @throws SystoleError `exists` */
+/**
+ * For `ifMissing`: describes the remote node if it exists as requested. Undefined if it is missing.
+ * @throws SystoleError `exists`
+ */
 export async function existingRemoteNode(connection: Connection, node: string, options: AddRemoteOptions) {
   const { cib } = await queryCib(connection);
   const present = remoteNodes(cib).get(node);
@@ -184,7 +189,7 @@ export async function revokeRemoteKey(
 
   if (remoteNodes(cib).get(node)?.kind === "remote") {
     refuseIfLost(cib, node);
-    const held = heldOnRemoteNodes(cib).find((one) => one.node === node);
+    const held = heldOnRemoteNodes(cib).find((entry) => entry.node === node);
     if (held !== undefined) throw refused("unmanaged", `Nothing was changed. ${formatHeld(held)}`);
 
     const { changed, summary, settled } = await stopResources(session, node).apply(options);
@@ -201,14 +206,14 @@ export async function removeRemoteNode(session: Session, node: string, options: 
   const bundle = remoteNodes(cib).get(node)?.bundle;
   if (bundle !== undefined) throw refused("refused", `${node} is a replica of ${bundle}. Change or delete the bundle.`);
 
-  // A removal that is refused must stop nothing.
+  // Check the removal first, so that no service is stopped for a removal that would be refused.
   orThrow(removalEdits(cib, node));
 
   await revokeRemoteKey(session, node, options);
   return new Change(session, { edit: (now) => removalEdits(now, node) }).apply(options);
 }
 
-/** The stop of its connection would wait for a fence that may never come. */
+/** Refuses an unclean node, because the stop of its connection would wait for a fence that may never come. */
 function refuseIfLost(cib: Element, node: string): void {
   if (!clusterStatus(cib).nodes.some(({ name, state }) => name === node && state === "unclean")) return;
 

@@ -1,5 +1,6 @@
-// Warns of startup fencing. The status is lost when all members exit, so a remote node is fenced afterwards unless it
-// can be connected, or its clean stop is recorded.
+// Warns that a disconnected remote node will be fenced when the cluster starts (`startup-fencing`). The status is lost
+// when all members exit, so a remote node is fenced afterwards unless a member can connect to it, or its clean stop is
+// recorded.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
@@ -12,7 +13,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import { recordedFootprint } from "../../services/footprint.ts";
 import type { CibPair } from "../change/types.ts";
 
-/** For the stop of the last member. */
+/** The warnings for the stop of the last member. */
 export function restartDangers(cib: Element): string[] {
   return exposedNodes(cib).map(
     (node) =>
@@ -20,7 +21,7 @@ export function restartDangers(cib: Element): string[] {
   );
 }
 
-/** For the end of the cluster's maintenance. Only nodes that may be disconnected on purpose count. */
+/** The warnings for the end of the cluster's maintenance. Only nodes that may be disconnected on purpose count. */
 export function unseenDangers({ before, after }: CibPair): string[] {
   const moment = momentNow();
   if (!propertiesOf(before, moment).maintenance || propertiesOf(after, moment).maintenance) return [];

@@ -44,7 +44,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   const redactor = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
   const clean = await redactor.historyRedactor(cib);
 
-  const history = historyOf({ stored, cib }, HISTORY_ENTRIES).map((one) => ({ ...one, why: clean(one.why) }));
+  const history = historyOf({ stored, cib }, HISTORY_ENTRIES).map((change) => ({ ...change, why: clean(change.why) }));
   const at = async (number: number) => await redactor.redactCib(documentAt({ stored, cib }, number).element);
 
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);

@@ -32,7 +32,7 @@ export interface ActionOptions {
   readonly signal?: AbortSignal;
 }
 
-/** After these, the action may have been carried out in whole or in part. */
+/** After an error with one of these codes, the action may have been carried out in whole or in part. */
 export const UNKNOWN_OUTCOMES: ReadonlySet<string> = new Set(["timeout", "agent-unknown", "interrupted"]);
 
 export async function listActions(connection: Connection, id: string): Promise<AgentAction[]> {
@@ -47,11 +47,13 @@ export async function runAction(session: Session, id: string, name: string, opti
   const node = orThrow(findAnyNode(cib, options.node ?? onlyInstance(cib, resource))).name;
   if (action.warning !== undefined && (await options.confirm?.({ ...action, node })) === false)
     throw refused("not-confirmed", "Nothing was done.");
+
   const call = { verb: "action", action: name } as const;
   const outcome = await callAgent(session, { resource, node, call, timeoutMs }, options.signal);
   const what = `"${name}" of "${resource}" on ${node}`;
   if (outcome.outcome === "done")
     return { resource, node, action: name, summary: outcome.text || `The action ${what} is done.` };
+
   const { code } = outcome;
   const reason = outcome.reason.replace(/\.?$/, ".");
   if (UNKNOWN_OUTCOMES.has(code)) {
@@ -62,7 +64,10 @@ export async function runAction(session: Session, id: string, name: string, opti
   throw new SystoleError({ relayed: code }, text, { category: code === "node-too-old" ? "unavailable" : "failed" });
 }
 
-/** Refuses clones: their one running instance may well be the primary, which is not the one that is meant. */
+/**
+ * The node of a resource's only instance. A clone is refused even if only one instance runs: that may well be the
+ * primary, whereas the operator may mean a replica.
+ */
 function onlyInstance(cib: Element, id: string): string {
   const { nodes, resources } = clusterStatus(cib);
   const isCloned = resourcePlaces(cib)
@@ -107,7 +112,7 @@ function findAction(offered: readonly AgentAction[], id: string, name: string): 
   const [first] = matching;
   if (first === undefined) {
     const names = [...new Set(offered.map((action) => action.name))];
-    // An action with a warning is destructive.
+    // Never suggest a destructive action, which is one with a warning.
     const harmless = offered.flatMap((action) => (action.warning === undefined ? [action.name] : []));
     const hint = didYouMean(name, harmless) || (names.length === 0 ? "" : ` It offers ${names.join(", ")}.`);
     throw refused("not-found", `"${id}" offers no action "${name}".${hint}`);

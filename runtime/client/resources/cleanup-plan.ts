@@ -22,11 +22,15 @@ export async function planCleanup(connection: Connection, resource: string) {
   const now = new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
   const ids = new Set([resource, ...now.partsOf([resource])]);
   const isMeant = (id = ""): boolean => ids.has(baseId(id)) || ids.has(now.primitiveOf(id));
+
   const active = activeServices(cib);
   const isRunningOn = (node: string, id: string): boolean =>
     now.primitiveOf(id) === baseId(id)
-      ? now.running(baseId(id)).some((one) => one.node === node)
+      ? now.running(baseId(id)).some((activity) => activity.node === node)
       : isLeftOn(active, id, node);
+
+  // A node's status after the cleanup: without the resource's fail counts and last failures, and without its history
+  // where it does not run. Shutdown locks stay.
   const cleaned = (node: string, part: Element): Element => {
     const kept = part.children.filter((child) => {
       const { name, attributes } = child;
@@ -41,12 +45,14 @@ export async function planCleanup(connection: Connection, resource: string) {
       kept.map((child) => cleaned(node, child)),
     );
   };
+
   const after = now.status.nodes.reduce(
     (edited, { name }) => editNodeState(edited, name, (state) => cleaned(name, state)),
     cib,
   );
+
   const plan = planChange(cib, after);
-  const failures = now.status.failures.filter((one) => isMeant(one.resource));
+  const failures = now.status.failures.filter((failure) => isMeant(failure.resource));
   const interruptions = await estimateDowntime(connection, { before: cib, after }, plan.actions);
   return { ...plan, before: cib, failures, interruptions };
 }

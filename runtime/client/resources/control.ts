@@ -26,8 +26,8 @@ import type { RollingRestart } from "./rolling-restart.ts";
 import { isActive } from "./state.ts";
 
 /**
- * Half the default timeout of a probe: one that hangs, as for the service that is being repaired, must not hold the
- * operator up.
+ * How long a cleanup waits for its probes: half their default timeout. A probe may hang, as for the service that is
+ * being repaired, and must not hold the operator up.
  */
 const PROBE_WAIT_MS = 10_000;
 const PROBE_THROTTLE_MS = 50;
@@ -36,7 +36,7 @@ export function startResources(session: Session, selector: Selector): Change {
   return setTargetRole(session, selector, startEdits, "running");
 }
 
-/** They stay stopped until they are started again. */
+/** Disables the resources, which stay stopped until they are started again. */
 export function stopResources(session: Session, selector: Selector): Change {
   return setTargetRole(session, selector, stopEdits, "stopped");
 }
@@ -76,10 +76,10 @@ export async function restartResources(
 
   const { node: nodeName } = toSelection(selector);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { checkRestart } = await import("./restart-check.ts");
   return new Change(session, {
-    edit: (now) => editEach(now, { ids }, (one, id) => restartWithCaution(one, id, moment, node)),
+    edit: (now) => editEach(now, { ids }, (edited, id) => restartWithCaution(edited, id, moment, node)),
     check: checkRestart(session, ids, ignoreFailedReload, node),
     goal: () => ({ kind: "restarted", resources: ids }),
   });
@@ -91,7 +91,9 @@ function restartWithCaution(cib: Element, id: string, moment: string, node: stri
 
   const primaries = activeHosts(clusterStatus(cib), id, true);
   const caution = `${node} is the primary of "${id}", which has none until ${node} is back or another instance is promoted. A rolling restart switches over first.`;
-  return primaries.length > 0 && primaries.every((one) => one === node) ? withCautions(result, [caution]) : result;
+  return primaries.length > 0 && primaries.every((primary) => primary === node)
+    ? withCautions(result, [caution])
+    : result;
 }
 
 /** Restarts the instances of a clone one at a time: the replicas first, and the primary after a switchover. */
@@ -100,7 +102,7 @@ export async function rollingRestart(
   id: string,
   { ignoreFailedReload = false } = {},
 ): Promise<RollingRestart> {
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   const { createRollingRestart } = await import("./rolling-restart.ts");
   return createRollingRestart(session, id, ignoreFailedReload);
 }
@@ -151,8 +153,8 @@ export async function releaseResource(session: Session, id: string, nodeName?: s
 }
 
 /**
- * Accepts all that the status names: also a part of a bundle, a guest's connection, and an orphan, which is no longer
- * configured but still runs or has failed.
+ * Refuses an unknown id. Besides configured resources, it accepts all that the status names: a part of a bundle, a
+ * guest's connection, and an orphan, which is not configured but still runs or has failed.
  */
 function requireKnown(cib: Element, id: string): void {
   const isOrphan = clusterStatus(cib).resources.some((resource) => resource.orphan && resource.id === id);

@@ -28,7 +28,8 @@ export async function checkDebugStart(connection: Connection, id: string) {
 }
 
 /**
- * Returns whether it has failures. @throws SystoleError unless it is stopped everywhere, and the cluster may start it
+ * Returns whether the resource has failures.
+ * @throws SystoleError unless it is stopped everywhere, and the cluster may start it
  */
 async function requireStopped(connection: Connection, id: string): Promise<boolean> {
   const { resources, maintenance, failures, failedOperations } = await readStatus(connection);

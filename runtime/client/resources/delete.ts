@@ -55,7 +55,10 @@ export async function deleteResources(
   return new Change(session, { edit, forceRemoval, ...afterStep(stop) });
 }
 
-/** The stop keeps the order, as an application must stop before its file system. So it also stops the dependents. */
+/**
+ * Adds a warning about the dependents that the stop interrupts. The stop obeys the configured order, as an application
+ * must stop before its file system, so it also stops resources that are not deleted.
+ */
 async function withDependents(stop: EditPlan, before: Snapshot, ids: readonly string[]): Promise<EditPlan> {
   const { disruptions } = await import("../change/plan.ts");
   const edited = applyEdits(before.cib, stop.edits);
@@ -73,7 +76,7 @@ async function withDependents(stop: EditPlan, before: Snapshot, ids: readonly st
 }
 
 /**
- * The deletion of its connection alone would leave the key, the attributes and the constraints of a remote node behind.
+ * Refuses the connection of a remote node: deleting it alone would leave the node's key, attributes and constraints.
  */
 function refusedNode(cib: Element, id: string): Refused | undefined {
   if (remoteNodes(cib).get(id)?.kind !== "remote" || !remoteKeyRecords(cib).has(id)) return undefined;
@@ -83,7 +86,7 @@ function refusedNode(cib: Element, id: string): Refused | undefined {
   return { refused: text, code: "protected" };
 }
 
-/** Names the resources that `stopRoot` has disabled, because they stay so. */
+/** The text for a failed deletion. It names the resources that `stopRoot` has disabled, because they stay disabled. */
 function notDeletedText(before: Snapshot, chosen: readonly string[]): string {
   const disabled = chosen.flatMap((id) => {
     const whole = deletionRoot(before.cib, id);

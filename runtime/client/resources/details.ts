@@ -39,7 +39,7 @@ export interface OperationDetails {
 
 export interface BundleDetails extends ContainerOptions {
   readonly replicas: number;
-  /** Those of the replicas, in their order. */
+  /** The addresses of the replicas, in their order. */
   readonly addresses: readonly string[];
 }
 
@@ -98,7 +98,10 @@ export function resourceDetails(resource: ConfiguredResource, readings: Readings
   };
 }
 
-/** A pattern is matched against the outermost resource only. */
+/**
+ * The constraints that name one of `ids`, or match by a pattern. A pattern is matched against the outermost resource
+ * only.
+ */
 function constraintsOf(cib: Element, ids: readonly string[], outermost: string): ResourceDetails["constraints"] {
   const naming = new Set(ids.flatMap((id) => constraintsOn(cib, id)));
   const matches = (pattern: string | undefined): boolean => {
@@ -107,9 +110,11 @@ function constraintsOf(cib: Element, ids: readonly string[], outermost: string):
   };
   return (childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [])
     .filter(
-      (one) => isConstraint(one) && (naming.has(one.attributes["id"] ?? "") || matches(one.attributes["rsc-pattern"])),
+      (constraint) =>
+        isConstraint(constraint) &&
+        (naming.has(constraint.attributes["id"] ?? "") || matches(constraint.attributes["rsc-pattern"])),
     )
-    .map((one) => ({ id: one.attributes["id"] ?? "", text: constraintText(one) }));
+    .map((constraint) => ({ id: constraint.attributes["id"] ?? "", text: constraintText(constraint) }));
 }
 
 function configurationOf(resource: ConfiguredResource, readings: Readings): ResourceConfiguration {
@@ -131,7 +136,7 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
   };
 }
 
-/** Undefined for any other resource. */
+/** Undefined unless the resource is a bundle. */
 function bundleDetails(resource: Element): BundleDetails | undefined {
   const engine = engineOf(resource);
   if (engine === undefined) return undefined;
@@ -145,7 +150,10 @@ function bundleDetails(resource: Element): BundleDetails | undefined {
 
 const SHOWN_SEPARATELY = ["name", "interval", "timeout", "role", "on-fail"];
 
-/** Of a primitive. `implicit`: the operations that are called whether they are configured or not. */
+/**
+ * The operations of a primitive, with their effective settings. `implicit`: the operations that are called whether they
+ * are configured or not.
+ */
 export function operationsOf(definitions: Definitions, id: string, implicit = ["start", "stop"]): OperationDetails[] {
   const primitive = definitions.resources.flatMap(primitivesWithin).find((candidate) => candidate.id === id);
   if (primitive === undefined) return [];

@@ -26,7 +26,7 @@ export interface TimedOperation extends OperationDetails {
     readonly runs: number;
     readonly latest: Run;
     readonly slowest: Run;
-    /** Of the slowest run, against today's timeout. */
+    /** How the slowest run compares with the present timeout. */
     readonly margin: "ample" | "near" | "exceeded";
   };
 }
@@ -34,8 +34,8 @@ export interface TimedOperation extends OperationDetails {
 type OperationEvent = Pick<StatusEvent, "code" | "epochMs" | "node" | "resource" | "durationMs">;
 
 /**
- * The events have every start and stop, but no monitors. The status section has the last result of each operation on
- * each node.
+ * The recorded runs of these primitives, from two sources. The events have every start and stop, but no monitors. The
+ * status section has the last result of each operation on each node.
  */
 export function recordedRuns(cib: Element, events: readonly OperationEvent[], ids: ReadonlySet<string>): Run[] {
   const logged = events.flatMap(({ code, epochMs, node, resource = "", durationMs }): Run[] => {

@@ -31,7 +31,7 @@ import { chosen, redactedReadings } from "./show.ts";
 
 const MAX_REASON_LINES = 500;
 const MAX_LINE_LENGTH = 2_000;
-/** The durations are worth no longer a wait for a member that does not respond. */
+/** Short: the events only supply durations, which are not worth a long wait for a member that does not respond. */
 const EVENTS_TIMEOUT_MS = 2_000;
 
 export interface Placement {
@@ -44,7 +44,7 @@ export interface Placement {
 export interface Configured extends Pick<ResourceDetails, "description" | "tags" | "constraints" | "fenceLevels"> {
   readonly graph: DependencyGraph;
   readonly operations: readonly TimedOperation[];
-  /** Its own; for a clone of a primitive, also those of that primitive. */
+  /** The resource's settings. For a clone of a primitive, also the primitive's. */
   readonly settings: readonly Settings[];
   readonly plugin?: { readonly kind: string; readonly name: string };
 }
@@ -76,14 +76,18 @@ export function placementOf({ cib, status }: Omit<Readings, "definitions">, id: 
   try {
     const report = reportOn(cib, Math.floor(status.epochMs / 1_000), { resource: id, brief: true });
     const hasFailed = (instance: string, node: string): boolean =>
-      findStatus(status.resources, baseId(instance))?.activities.some((one) => one.node === node && one.failed) ===
-      true;
+      findStatus(status.resources, baseId(instance))?.activities.some(
+        (activity) => activity.node === node && activity.failed,
+      ) === true;
     const all = explanationLines(report, status, hasFailed).filter(({ text }) => text !== "");
     const rest = all.length - MAX_REASON_LINES;
     const lines = all
       .slice(0, MAX_REASON_LINES)
       .map(({ depth, text }) => ({ depth, text: oneLine(text.replace(/^- /, ""), MAX_LINE_LENGTH) }));
     const first = report.all.find(({ resource }) => resource === report.instances[0]?.resource);
+
+    // List the rejected nodes only for a resource that is placed on one node, and without the changes that would allow
+    // them.
     const others =
       first?.node === undefined || first.room !== undefined
         ? []
@@ -161,7 +165,9 @@ async function timedOperations(
   const runs = recordedRuns(cib, logged?.events ?? [], new Set(ids));
   return primitives.flatMap((primitive) => {
     const implicit = ["start", "stop", ...(isInPromotable(primitive) ? ["promote", "demote"] : [])];
-    return operationsOf(definitions, primitive.id, implicit).map((one) => timedOperation(primitive.id, one, runs));
+    return operationsOf(definitions, primitive.id, implicit).map((operation) =>
+      timedOperation(primitive.id, operation, runs),
+    );
   });
 }
 

@@ -38,7 +38,7 @@ export interface LogSources {
   readonly nodes: readonly string[];
   /** The primitives that may have output. */
   readonly resources: readonly string[];
-  /** About the other primitives. */
+  /** Where the output of the other primitives is. */
   readonly notices: readonly LogNotice[];
   /** The error for an id that is not configured. The output of a deleted resource is kept for some days. */
   readonly unknown?: string;
@@ -70,6 +70,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   };
 }
 
+/** The primitives in a resource whose output Systole keeps, and notices about output that is elsewhere. */
 export function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
   const configuration = configurationAt(cib, momentAt(epochMs, localZone));
   const kept: string[] = [];
@@ -89,12 +90,12 @@ export function sortPrimitives(cib: Element, resource: Element, epochMs: number)
   return { kept, notices };
 }
 
-/** The log lines of a plugin are kept, wherever the output of its service is. */
+/** Whether the agent is a plugin. Systole keeps a plugin's own log lines, wherever the output of its service goes. */
 function hasPlugin({ config }: ConfiguredResource): boolean {
   return (KINDS["resource-agent"].usedBy(config) ?? KINDS["fence-device"].usedBy(config)) !== undefined;
 }
 
-/** Where the output of a service is that no plugin starts. */
+/** Tells where to find the output of a service that Systole does not capture. Undefined if it does capture it. */
 function whereElse(primitive: ConfiguredResource, configuration: Configuration): string | undefined {
   const { id, config } = primitive;
   const agent = agentOf(primitive);
@@ -144,10 +145,13 @@ export function noOutput(id: string, sources: LogSources, problems: readonly Log
   return new SystoleError("no-output", text, { details });
 }
 
-/** Of a probe whose agent may have logged why. */
+/** The exit codes of a probe that has failed, and whose agent may have logged why. */
 const UNREADABLE_CODES: ReadonlySet<string | undefined> = new Set([`${OCF.genericError}`, `${OCF.unknown}`]);
 
-/** The connected remote nodes that have run one of the primitives, or failed to probe it. There may be hundreds of others. */
+/**
+ * The connected remote nodes that have run one of the primitives, or failed to probe it. There may be hundreds of
+ * others.
+ */
 function remoteHosts(cib: Element, primitives: readonly string[]): string[] {
   const hasRun = ({ attributes, children }: Element): boolean =>
     primitives.includes(baseId(attributes["id"] ?? "")) &&

@@ -14,9 +14,9 @@ import { findSources, type LogNotice, type LogSources, nodeNotice, noOutput } fr
 const DEFAULT_LINES = 100;
 /** Longer than the node waits for a peer. */
 const RESPONSE_TIMEOUT_MS = 30_000;
-/** Bounds what a follower of a flood costs the nodes. */
+/** The pause between two pages. It limits the load on the nodes when a service floods its output. */
 const PAGE_PAUSE_MS = 25;
-/** Before a node that could not be read is asked again. */
+/** The pause before a node that could not be read is asked again. */
 const RETRY_PAUSE_MS = 1_000;
 
 export interface LogOptions {
@@ -33,7 +33,7 @@ export interface LogLine {
   readonly resource: string;
   /** Redacted, and without control characters except tabs. */
   readonly text: string;
-  /** Set if the agent has logged the line, and not its service. `text` then begins with the same as a mark. */
+  /** Set if the agent has logged the line, and not its service. `text` then begins with this mark too. */
   readonly agent?: AgentMark;
 }
 
@@ -65,7 +65,7 @@ class NodeReader {
     this.#signal = signal;
   }
 
-  /** The last lines. It ends also if the service writes faster than it is read. */
+  /** Reads the last lines. It returns even if the service writes faster than its output is read. */
   async tail(isFollowed: boolean): Promise<Batch> {
     const wanted = this.#lines;
     const pages = new Map<string, Batch["pages"][number]>();
@@ -96,10 +96,10 @@ class NodeReader {
     const limits = { timeoutMs: RESPONSE_TIMEOUT_MS, ...given({ signal: this.#signal }) };
     const { state, outputs } = await this.#connection.call("resource-output", query, limits);
 
-    const pages = outputs.flatMap((one) => ("lines" in one ? [{ ...one, node }] : []));
+    const pages = outputs.flatMap((entry) => ("lines" in entry ? [{ ...entry, node }] : []));
     for (const { instance, cursor } of pages) this.#cursors.set(instance, cursor);
     this.#isReachable = state === "answered";
-    // Whatever appears on this node from now on is new.
+    // Once a node has been read completely, all further lines there are new, so ask for as many as possible.
     if (this.#isReachable && pages.length === outputs.length) this.#lines = OUTPUT_LIMITS.lines;
 
     const problems = outputs

@@ -75,7 +75,7 @@ function hasReplicaOn(cib: Element, resource: string, node: string): boolean {
 
 /** Plans the moves of a service to each standby and back. Nothing changes before `run`. */
 async function drill(session: Session, id: string, options?: DrillOptions): Promise<Drill> {
-  // The scheduler is large.
+  // Imported on demand, because the scheduler is large.
   return (await import("../drill/drill.ts")).planDrill(session, id, options);
 }
 

@@ -75,7 +75,7 @@ export const reloadOperations = ({ checked, text, signal, options }: Binder) => 
   reload: checked(reloadResource, "reload(id, options)", text, options({ node: text, timeout: text, signal })),
 });
 
-/** In start order. `stopped`: the primitives that run nowhere. */
+/** The running instances in start order, and in `stopped` the primitives that run nowhere. */
 function instancesOf(cib: Element, id: string, nodeName: string | undefined) {
   const { element } = orThrow(findResource(cib, id));
   const only = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
@@ -97,12 +97,14 @@ function instancesOf(cib: Element, id: string, nodeName: string | undefined) {
     throw refused("stopped", `Not reloaded: "${id}" does not run${where}. It reads its files at its next start.`);
   }
 
-  const stopped = services.map((one) => one.id).filter((one) => !all.some(({ resource }) => baseId(resource) === one));
+  const stopped = services
+    .map((service) => service.id)
+    .filter((service) => !all.some(({ resource }) => baseId(resource) === service));
   return { instances, stopped };
 }
 
 function unmanagedRefusal(cib: Element, { resource, node }: Instance) {
-  const found = unmanagedIn(cib, (one) => baseId(one) === baseId(resource)).find((one) => one.node === node);
+  const found = unmanagedIn(cib, (entry) => baseId(entry) === baseId(resource)).find((entry) => entry.node === node);
   if (found === undefined) return undefined;
 
   const reason = `${found.cause}. Reload it by hand, or again ${found.when}.`;
@@ -118,7 +120,7 @@ function requireSuccess(id: string, progress: Progress, stopped: readonly string
   const worst = failures.find(hasReachedAgent) ?? failures[0];
   if (worst !== undefined) {
     const details = [
-      ...failures.filter((one) => one !== worst).map(failureText),
+      ...failures.filter((failure) => failure !== worst).map(failureText),
       ...(reloaded.length > 0 ? [`Reloaded ${listOf(reloaded)}.`] : []),
       ...(untried.length > 0 ? [`Not tried: ${listOf(untried)}.`] : []),
     ];

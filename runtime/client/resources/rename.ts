@@ -18,16 +18,18 @@ import { afterStep, loadSnapshots, stopIfActive } from "./stop-step.ts";
 /** Changes the id of a resource, and all references to it. `apply` waits until a running service has stopped. */
 export async function renameResource(session: Session, id: string, to: string): Promise<Change> {
   const { cib: initial } = await queryCib(session);
-  // ACLs could hide a reference.
+  // The whole CIB is needed, because ACLs could hide a reference to the resource.
   requireWholeCib(initial);
   const { element, isFenceDevice } = orThrow(findResource(initial, id));
   const from = idOf(element);
   const rename = (cib: Element) => refusedOrphan(cib, to) ?? renameResourceEdits(cib, from, to);
 
-  // A disabled fence device could not fence, and its stop ends no service.
+  // Rename without a stop where none is needed. A fence device is never stopped: while disabled, it could not fence.
   if (!runsUnderId(element) || isFenceDevice || from === to) return new Change(session, { edit: rename });
 
   const snapshotOf = await loadSnapshots();
+
+  // The CIB from before the stop, from which the rename restores the target roles.
   let enabled = initial;
   let isStopNeeded = false;
   const stop = new Change(session, {
@@ -44,7 +46,7 @@ export async function renameResource(session: Session, id: string, to: string): 
   });
 
   const edit = (cib: Element): EditResult => {
-    const steps = [...resourceIds(element).map((one) => (now: Element) => roleEdits(now, one, enabled)), rename];
+    const steps = [...resourceIds(element).map((part) => (now: Element) => roleEdits(now, part, enabled)), rename];
     const parts = planInTurn(cib, steps, (now, step) => step(now));
     return "refused" in parts ? parts : joinPlans(parts, parts.at(-1)?.summary ?? "");
   };
@@ -67,7 +69,7 @@ function roleEdits(cib: Element, id: string, earlier: Element): EditResult {
   );
 }
 
-/** The renamed resource would take the deleted service for its own. */
+/** Refuses the id of a deleted resource that still runs: the renamed resource would take that service for its own. */
 function refusedOrphan(cib: Element, to: string): EditResult | undefined {
   const host = activeServices(cib).find(({ resources }) => resources.includes(to));
   if (host === undefined || !("refused" in findResource(cib, to))) return undefined;

@@ -35,14 +35,20 @@ export function checkRestart(
   };
 }
 
+/**
+ * Refuses a restart that would not happen now, because the resource is unmanaged, or has to wait for the stop of an
+ * unmanaged resource.
+ */
 function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], isMeant: IsMeant): void {
   const related = new Related(now);
   const sets = new Set(ids.map((id) => related.setOf(id)));
   const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
   const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
     refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
+
   const own = unmanaged.filter(isMeant).find(({ resource }) => ids.includes(after.primitiveOf(resource)));
   if (own !== undefined) throw refusal(own);
+
   if (unmanaged.length === 0) return;
   for (const id of ids) {
     const stops = after.planned(id).actions.filter(({ operation }) => operation === "stop");
@@ -79,7 +85,7 @@ async function refuseFailedCheck(session: Session, after: Snapshot, id: string, 
   const nodes = instances.map(({ node }) => node);
   if (restartFaults(after.cib, after.moment, nodes, [id]).length === 0) return;
 
-  // The file may have just been repaired.
+  // Check again before refusing, because the service's files may have just been repaired.
   const { renewChecks } = await import("../diagnostics/what-if.ts");
   await renewChecks(session);
 

@@ -34,7 +34,7 @@ import {
   subjectOf,
 } from "./rolling-steps.ts";
 
-/** A node delays the report of a monitor by up to a second, and until then its instance looks healthy. */
+/** How long an instance must look healthy. A node delays the report of a failed monitor by up to a second. */
 const HEALTHY_MS = 1_500;
 const THROTTLE_MS = 250;
 
@@ -99,7 +99,7 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
 interface PlannedStep extends Pick<Draft, "before" | "after" | "edits"> {
   readonly step: RollingStep;
   readonly actions: readonly PlannedAction[];
-  /** It follows a switchover, so `before` is not the present state. */
+  /** The step follows a switchover, so `before` is a predicted state. */
   readonly isPredicted: boolean;
 }
 
@@ -144,7 +144,7 @@ function requireNoObstacle(now: Snapshot, subject: Subject, restarted: readonly 
     : refused("still-working", `${text} Try again when "systole status" shows it healthy.`);
 }
 
-/** Bounds the number of steps. */
+/** Refuses to repeat a step on a node, which bounds the number of steps. */
 function requireNewStep(earlier: readonly RollingStep[], { kind, node }: RollingStep): void {
   if (earlier.some((step) => step.kind === kind && step.node === node))
     throw refused("held", `${node} is promoted again after its switchover.`);
@@ -158,9 +158,9 @@ class Run {
   readonly #ignoreFailedReload: boolean;
   readonly #begun: RollingStep[] = [];
   readonly #restarted: string[] = [];
-  /** The CIB with the last change of this run. */
+  /** The CIB after the last change of this run. A comparison with it reveals the restart requests of others. */
   #own: Element;
-  /** The restart that has begun, until its instance is healthy. */
+  /** The node whose restart has begun, until its instance is healthy. */
   #restarting: string | undefined;
 
   constructor(session: Session, subject: Subject, cib: Element, options: ApplyOptions, ignoreFailedReload: boolean) {
@@ -218,10 +218,14 @@ class Run {
     return now;
   }
 
-  /** The coordinator refuses a change after another operator's, so of two commands only one passes these checks. */
+  /**
+   * The edit of a step, after its checks. The coordinator refuses a change after another operator's change, so of two
+   * concurrent commands only one passes these checks.
+   */
   #edit(cib: Element, step: RollingStep) {
     const subject = this.#subject;
-    const requestsIn = (one: Element) => restartRequests(orThrow(findResource(one, subject.clone)).element).join();
+    const requestsIn = (document: Element) =>
+      restartRequests(orThrow(findResource(document, subject.clone)).element).join();
     if (requestsIn(cib) !== requestsIn(this.#own))
       throw refused("stale", `Another restart of "${subject.clone}" was requested meanwhile.`);
 
@@ -260,7 +264,10 @@ class Run {
     throw new SystoleError("still-starting", `This command has stopped waiting. ${reported}`.trim());
   }
 
-  /** A primary that the configuration prefers on its former node returns there now, which its agent may veto. */
+  /**
+   * Removes the constraint that has moved the primary away (the handover). If the configuration prefers the primary on
+   * its former node, it returns there now, which its agent may veto.
+   */
   async #endHandover(): Promise<void> {
     if (!this.#begun.some(({ kind }) => kind === "switchover")) return;
 
@@ -273,7 +280,9 @@ class Run {
     onProgress?.({ kind: "step", text });
   }
 
-  /** Resolves with a line for the operator if the constraint stays. */
+  /**
+   * Removes the handover's constraint after a failure. Resolves with a line for the operator if the constraint stays.
+   */
   async #abandonHandover(): Promise<string[]> {
     if (!this.#begun.some(({ kind }) => kind === "switchover")) return [];
 
@@ -292,6 +301,7 @@ class Run {
     return new Change(this.#session, { edit: (cib) => endHandoverEdits(cib, this.#subject.clone) });
   }
 
+  /** Adds to an error how far the restart has got. */
   #withStanding(error: SystoleError, notes: readonly string[]): SystoleError {
     const restarted = this.#restarted;
     const restarting = this.#restarting;

@@ -15,7 +15,10 @@ import { attributeEdit } from "../../services/attributes/edits.ts";
 import { isRunning, type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
-/** Long enough for a switchover and a restart. After that, the primary returns only if the configuration prefers it. */
+/**
+ * The lifetime of the constraint that moves the primary away: enough for a switchover and a restart. Afterwards, the
+ * primary returns only if the configuration prefers its former node.
+ */
 const HANDOVER_MS = 10 * 60_000;
 
 /** What a rolling restart works on. */
@@ -23,7 +26,7 @@ export interface Subject {
   /** The clone or bundle, or a resource in it. */
   readonly id: string;
   readonly clone: string;
-  /** Where it ran at the beginning. */
+  /** The nodes on which it ran at the beginning. */
   readonly nodes: readonly string[];
 }
 
@@ -31,7 +34,7 @@ export interface RollingStep {
   readonly kind: "restart" | "switchover";
   /** Where the instance restarts, or gives up the promoted role. */
   readonly node: string;
-  /** Of a switchover: the node that would be promoted. */
+  /** For a switchover: the node that would be promoted. */
   readonly target?: string;
 }
 
@@ -69,7 +72,7 @@ export function subjectOf(now: Snapshot, name: string): Subject {
 }
 
 function activitiesOn(now: Snapshot, resource: string, node: string): Activity[] {
-  return now.partsOf([resource]).flatMap((part) => now.activities(part).filter((one) => now.isOn(one, node)));
+  return now.partsOf([resource]).flatMap((part) => now.activities(part).filter((activity) => now.isOn(activity, node)));
 }
 
 function isPromotedOn(now: Snapshot, { clone }: Subject, node: string): boolean {
@@ -81,20 +84,20 @@ function degradationOn(now: Snapshot, { clone }: Subject, node: string): string 
 }
 
 /**
- * Undefined when all are restarted. Degraded replicas come first, so that no healthy one stops while they are of no
- * use.
+ * The next step; undefined when all instances are restarted. Degraded replicas go first, so that no healthy replica
+ * stops while they are of no use. The primary goes last.
  */
 export function nextStep(now: Snapshot, subject: Subject, restarted: readonly string[]): RollingStep | undefined {
   const left = subject.nodes.filter((node) => !restarted.includes(node));
   const replicas = left.filter((node) => !isPromotedOn(now, subject, node));
 
-  const node = replicas.find((one) => degradationOn(now, subject, one) !== undefined) ?? replicas[0] ?? left[0];
+  const node = replicas.find((replica) => degradationOn(now, subject, replica) !== undefined) ?? replicas[0] ?? left[0];
   return node === undefined ? undefined : stepOn(now, subject, node);
 }
 
 /** A primary restarts in place only if all instances are promoted. */
 export function stepOn(now: Snapshot, subject: Subject, node: string): RollingStep {
-  const isReplica = (one: string): boolean => !isPromotedOn(now, subject, one);
+  const isReplica = (name: string): boolean => !isPromotedOn(now, subject, name);
   return { kind: isReplica(node) || !subject.nodes.some(isReplica) ? "restart" : "switchover", node };
 }
 
@@ -104,7 +107,7 @@ export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly 
   if (now.partsOf([clone]).some((part) => hasWork(now, part)))
     return temporary(restated("still-working", `The cluster is working on "${clone}".`));
 
-  // A container does not serve without what it has inside.
+  // For a bundle, look at the resource inside: a container alone does not serve.
   const serving = now.primitives.get(id)?.members[0]?.id ?? id;
   const isDown = (node: string): boolean =>
     !activitiesOn(now, serving, node).some(isRunning) || activitiesOn(now, clone, node).some(({ failed }) => failed);
@@ -118,7 +121,7 @@ export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly 
   if (unobserved !== undefined)
     return temporary(restated("remote-unobserved", `The state of "${id}" on ${unobserved} is unknown.`));
 
-  // A primary is degraded because of its replicas, which tell more.
+  // Start with the last restarted instance: a primary is degraded because of its replicas, whose reasons say more.
   for (const node of restarted.toReversed()) {
     const reason = degradationOn(now, subject, node);
     if (reason !== undefined)
@@ -147,16 +150,17 @@ export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep):
 
   const after = snapshotOf(edited.cib);
   const actions = after.partsOf([clone]).flatMap((part) => after.planned(part).actions);
-  const nodesOf = (operation: string) => actions.flatMap((one) => (one.operation === operation && one.node) || []);
+  const nodesOf = (operation: string) =>
+    actions.flatMap((action) => (action.operation === operation && action.node) || []);
 
-  const bystander = [...nodesOf("stop"), ...nodesOf("demote")].find((one) => !now.isOn({ node: one }, node));
+  const bystander = [...nodesOf("stop"), ...nodesOf("demote")].find((other) => !now.isOn({ node: other }, node));
   if (bystander !== undefined) {
     const text = `"${id}" cannot restart on ${node} alone: the configuration would interrupt it on ${bystander} too. "systole resource restart ${id} --node ${node} --plan" shows why.`;
     throw refused("needed", text);
   }
   if (kind === "restart") return { step, edit, after };
 
-  const target = nodesOf("promote").find((one) => one !== node);
+  const target = nodesOf("promote").find((other) => other !== node);
   if (target === undefined) {
     const reason = linkObstacle(after, clone, node) ?? whyNoSuccessor(now, subject, node);
     throw refused("not-promotable", `"${id}" cannot switch over from ${node}: ${reason}`);
@@ -164,7 +168,10 @@ export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep):
   return { step: { ...step, target }, edit, after };
 }
 
-/** Names the link of a virtual IP, if the switchover would be planned without its trouble. */
+/**
+ * Explains a switchover without a successor if the cause is the network link of a virtual IP. It plans again without a
+ * node's carrier attributes, and blames the link if that node would then be promoted.
+ */
 function linkObstacle({ cib, status }: Snapshot, clone: string, primary: string): string | undefined {
   for (const { id, name: node, attributes } of status.nodes) {
     const links = Object.keys(attributes).filter((name) => name.startsWith(CARRIER_PREFIX));

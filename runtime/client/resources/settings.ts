@@ -37,7 +37,7 @@ const META: ReadonlyMap<string, Described> = new Map(
 /** `declared`: the parameters of its agent, if they are known. */
 export function settingsOf(resource: ResourceConfiguration, declared: Plugin["parameters"] = []): Settings {
   const { id, parameters, conditionalParameters, meta, utilization } = resource;
-  const known = new Map<string, Described>(declared.map((one) => [one.name, one]));
+  const known = new Map<string, Described>(declared.map((parameter) => [parameter.name, parameter]));
   const rows = (values: Readonly<Record<string, string>>, about?: ReadonlyMap<string, Described>): Setting[] =>
     Object.entries(values).map(([name, value]) => setting(name, value, about?.get(name)));
   return {
@@ -45,9 +45,11 @@ export function settingsOf(resource: ResourceConfiguration, declared: Plugin["pa
     parameters: [
       ...rows(parameters, known),
       ...Object.entries(conditionalParameters).flatMap(([condition, values]) =>
-        rows(values, known).map((one) => ({ ...one, condition })),
+        rows(values, known).map((row) => ({ ...row, condition })),
       ),
-      ...declared.flatMap((one) => (Object.hasOwn(parameters, one.name) ? [] : setting(one.name, undefined, one))),
+      ...declared.flatMap((parameter) =>
+        Object.hasOwn(parameters, parameter.name) ? [] : setting(parameter.name, undefined, parameter),
+      ),
     ],
     meta: rows(meta, META),
     utilization: rows(utilization),

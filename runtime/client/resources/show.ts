@@ -40,7 +40,7 @@ export async function redactedReadings(
   report: StatusReport,
   resources: readonly ConfiguredResource[],
 ): Promise<Readings> {
-  // As members of one group, so that an agent that cannot be queried hides the parameters of all.
+  // Pass the resources as one group, so that if an agent cannot be queried, the parameters of all are hidden.
   const configs = resources.flatMap(withMembers).map(({ config }) => config);
   const names = await secretNames(connection, [element("group", {}, configs)]);
   const redactor = createCibRedactor(childNamed(report.cib, "configuration") ?? element("configuration"), names);
@@ -61,5 +61,5 @@ export function chosen(
   const all = readResources(configuration);
   if (id === undefined) return of === "devices" ? fenceDevicesOf(configuration) : all;
   const place = orThrow((of === "devices" ? refusedDevice(cib, id) : undefined) ?? findResource(cib, id));
-  return all.flatMap(withMembers).filter((one) => one.id === place.element.attributes["id"]);
+  return all.flatMap(withMembers).filter((resource) => resource.id === place.element.attributes["id"]);
 }

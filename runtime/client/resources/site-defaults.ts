@@ -1,5 +1,7 @@
-// Sets the parameter of the trait `siteDefaultsParameter` in new resources. It is an ordinary parameter, so it reaches
-// every node, backup and export, and a resource without it keeps its defaults everywhere.
+// Switches site defaults on in new resources: an agent then takes its defaults, such as the port, from the service's
+// own configuration files. The agent's trait `siteDefaultsParameter` names the parameter for that. It is an ordinary
+// parameter, so it reaches every node, backup and export, and an existing resource without it keeps the agent's
+// built-in defaults everywhere.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { elementOf } from "../../model/as-code/build.ts";
@@ -13,10 +15,10 @@ import { traitsOf } from "../../model/plugins/traits.ts";
 import { quorumRequestOf } from "../../model/records/quorum.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 
-/** Their agents reject the parameter. */
+/** The releases whose agents reject the parameter. */
 const OLDER_RELEASE = /^0\.[0-2]\./;
 
-/** Remote and offline nodes count too. */
+/** Whether any node, including remote and offline nodes, may run a release that rejects the parameter. */
 function mayHaveOlderNode(cib: Element): boolean {
   const isUnknown = (id: number) => nodeState(cib, `${id}`)?.attributes[RELEASE] === undefined;
   if (quorumRequestOf(cib)?.unreported.some(isUnknown)) return true;
@@ -28,7 +30,9 @@ interface Addition {
   readonly warnings: readonly string[];
 }
 
-/** What to add to a primitive. `formerOf` finds the one that it replaces, unless it is new. */
+/**
+ * The parameter to add to a primitive. `formerOf` finds the existing primitive that it replaces, whose value it keeps.
+ */
 export function siteDefaultsFor(
   primitive: Element,
   cib: Element,
@@ -48,13 +52,16 @@ export function siteDefaultsFor(
   return value === undefined ? nothing : { ...nothing, parameters: { [name]: value } };
 }
 
-/** For a configuration file. A resource that exists keeps its value, or its lack of one. */
+/**
+ * Adds the parameter to the new resources of a configuration file. An existing resource keeps its value, or stays
+ * without the parameter.
+ */
 export function withSiteDefaults(file: ClusterDocument, cib: Element) {
   const build = (part: Part) => elementOf(part, () => ({ timeouts: {} }));
   const existing = primitivesIn(configSection(cib, "resources"));
   const wanted = new Set(primitivesIn(element("resources", {}, file.resources.map(build))).map(idOf));
 
-  // A resource that takes the place of a deleted one may be that one, renamed.
+  // Find the existing primitive with this id, or else a deleted primitive with this agent, which may have been renamed.
   const formerOf = (primitive: Element): Element | undefined => {
     const hasAgent = (config: Element) => agentOf({ config }) === agentOf({ config: primitive });
     const namesake = existing.find((other) => idOf(other) === idOf(primitive));

@@ -16,5 +16,7 @@ export function isManaged({ managed, maintenance, members }: ResourceStatus): bo
   return managed && !maintenance && members.every(isManaged);
 }
 
-/** It is blocked on a node that has never started it. That holds up neither a deletion nor a shutdown. */
+/**
+ * Whether the resource is blocked on a node that has only probed it. That holds up neither a deletion nor a shutdown.
+ */
 export const isOnlyProbed = ({ role, blocked }: Activity): boolean => blocked && role === "Stopped";

@@ -30,7 +30,10 @@ export function afterStep(step: Change): Pick<ChangeSpec, "step" | "prepare"> {
   };
 }
 
-/** A planned start counts as active: it may be under way, and the CIB shows it only when it has ended. */
+/**
+ * The edits that stop a resource, or none if it is not active. A planned start counts as active: it may be under way,
+ * and the CIB shows it only when it has ended.
+ */
 export function stopIfActive(cib: Element, id: string, before: Snapshot): EditResult {
   const status = findStatus(before.status.resources, id);
   const parts = before.partsOf([id]);
@@ -39,13 +42,17 @@ export function stopIfActive(cib: Element, id: string, before: Snapshot): EditRe
   const offline = leftOffline(cib).map(({ node }) => node);
   if (status === undefined || !(isActive(status, offline) || parts.some(isStarting)))
     return plan([], `"${id}" does not run${offline.length === 0 ? "" : " on any online node"}.`);
+
   const hosts = parts.flatMap((part) => before.active(part)).map(({ node }) => node);
-  const host = before.status.nodes.find((one) => one.maintenance && one.state === "online" && hosts.includes(one.name));
+  const host = before.status.nodes.find(
+    (node) => node.maintenance && node.state === "online" && hosts.includes(node.name),
+  );
   if (before.status.maintenance || host !== undefined) {
     const option = before.status.maintenance ? "" : ` --node ${host?.name}`;
     const text = `"${id}" runs in maintenance, so the cluster cannot stop it. Run "systole maintenance off${option}" first.`;
     return { refused: text, code: "unmanaged" };
   }
+
   if (isManaged(status)) return stopEdits(cib, id);
   const text = `"${id}" runs and is not managed, so the cluster cannot stop it. Run "systole resource manage ${id}" first.`;
   return { refused: text, code: "unmanaged" };

@@ -16,7 +16,10 @@ import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 
 type Inspections = ApiResult<"unit-inspect">["nodes"];
 
-/** The agent kills at 80% of a stop's timeout, and systemd's own timeout has to come first. */
+/**
+ * The factor from a unit's timeout to the operation's. The agent kills the service at 80% of a stop's timeout, and
+ * systemd's own timeout has to expire first.
+ */
 const MARGIN = 1.25;
 const ROUNDING_MS = 10_000;
 
@@ -61,13 +64,18 @@ function adviceFrom(nodes: Inspections, { id, agent }: NewUnit, escalationMs: nu
   return { timeouts, warnings, relations };
 }
 
-/** `cib` has the new resource. */
+/**
+ * Warns of units that depend on each other without matching constraints between their resources. `cib` has the new
+ * resource.
+ */
 export function dependencyWarnings(cib: Element, id: string, { relations }: UnitAdvice): string[] {
   const found = relations === undefined ? [] : untiedUnits(cib, id, relations, momentNow());
   return found.map(({ text, command }) => `Warning: ${text} Run: ${command}`);
 }
 
-/** Without a unit, or if no node answers, the agent's own timeouts. */
+/**
+ * Asks the nodes about the resource's unit. Without a unit, or if no node answers, returns the agent's own timeouts.
+ */
 export async function unitAdvice(connection: Connection, cib: Element, resource: NewUnit): Promise<UnitAdvice> {
   const { id, agent, params, on } = resource;
   const unit = unitNameOf(agent.attributes, traitsOf(agent.reference, cib), params);

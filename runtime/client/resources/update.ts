@@ -86,7 +86,10 @@ async function cloneMetaOf(connection: Connection, id: string): Promise<CloneMet
   return Object.fromEntries(used.flatMap((agent) => Object.entries(agents(agent).cloneMeta ?? {})));
 }
 
-/** The other instances stop first, so the remaining one is not interrupted. */
+/**
+ * Turns a clone into a plain resource. A first step sets clone-max=1, so that the other instances stop and the
+ * remaining instance is not interrupted.
+ */
 export function uncloneResource(session: Session, id: string): Change {
   const shrink = new Change(session, {
     edit: (cib) => {

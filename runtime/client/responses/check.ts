@@ -1,4 +1,4 @@
-// Checks what a node sends.
+// Validates the lines and results that a node sends against the schemas of the control API.
 
 import { assert } from "../../kernel/assert.ts";
 import type { ApiMethod, ApiResult } from "../../protocol/control/schema.ts";

@@ -12,7 +12,9 @@ export interface CompiledSchema {
   readonly check: (value: unknown) => boolean;
 }
 
-/** By the names of `RESPONSE_SCHEMAS`. Each does its work when it is called: a command needs only a few. */
+/**
+ * A compiler for each name in `RESPONSE_SCHEMAS`. Schemas are compiled on demand, because a command needs only a few.
+ */
 export const COMPILERS: ReadonlyMap<string, () => CompiledSchema> = new Map(
   [...RESPONSE_SCHEMAS].map(([name, schema]) => [
     name,

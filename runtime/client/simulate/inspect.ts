@@ -9,7 +9,7 @@ import { type Diagnostic, problemText, validateCib } from "../../model/validate.
 import { invalidData } from "../../os/errors.ts";
 import type { PlanRemark } from "../../services/scheduler/mod.ts";
 
-/** Faults of single values. The element is used with the default value. */
+/** Problems of single values. The element is used with the default value. */
 const TOLERATED_VALUES = new Set([
   "invalid-value",
   "invalid-option",
@@ -18,9 +18,9 @@ const TOLERATED_VALUES = new Set([
   "too-many-problems",
   "duplicate-operation",
 ]);
-/** Faults that Pacemaker's schemas allow, so a running cluster may have them. */
+/** Problems that Pacemaker's schemas allow, so a running cluster may have them. */
 const TOLERATED_SHAPES = new Set(["duplicate-node", "not-a-fence-device", "misdirected-reference", "missing-value"]);
-/** Faults that a schema upgrade can introduce, by splitting an element or dropping a referenced one. */
+/** Problems that a schema upgrade can introduce, by splitting an element or dropping a referenced one. */
 const FAULTS_OF_UPGRADES = new Set(["duplicate-id", "dangling-reference"]);
 /** Refused even with validate-with="none", because planning might never finish. */
 const NEVER_TOLERATED = new Set(["too-large", "too-long", "not-a-cib"]);
@@ -37,7 +37,7 @@ function tolerated(cib: Element, { severity, code, element, path }: Diagnostic):
   return cib.attributes["validate-with"] === "none" && !NEVER_TOLERATED.has(code);
 }
 
-/** The faults under the newest schema, except those that the upgrade introduced. */
+/** The problems under the newest schema, except those that the upgrade introduced. */
 function faultsOf(cib: Element): Diagnostic[] {
   const faults = validateCib(upgradeCib(cib));
   if (!faults.some(({ code }) => FAULTS_OF_UPGRADES.has(code))) return faults;
@@ -51,8 +51,8 @@ export interface SimulationProblem extends Omit<PlanRemark, "code"> {
 }
 
 /**
- * Returns the faults that still allow a plan. `called` names the source in messages.
- * @throws with all faults if the CIB cannot be planned.
+ * Returns the problems that still allow a plan. `called` names the source in messages.
+ * @throws with all problems if the CIB cannot be planned.
  */
 export function inspectCib(cib: Element, called: string): SimulationProblem[] {
   const faults = faultsOf(cib);

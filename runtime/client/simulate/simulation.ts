@@ -54,7 +54,7 @@ export interface SimulationOptions {
 
 export interface SimulatedDocument {
   readonly cib: Element;
-  /** With it, schema violations are reported. */
+  /** The document's XML text. If it is given, schema violations are reported. */
   readonly text?: string;
   /** The file, or "-" for the standard input. */
   readonly source: string;
@@ -126,7 +126,10 @@ function injectionsOf(options: SimulationOptions): Injections {
   };
 }
 
-/** As in crm_simulate, these options edit only the membership. */
+/**
+ * Warns that --node-up, --node-down and --node-fail do not decide whether a remote node is online. As in crm_simulate,
+ * they edit only the membership.
+ */
 function remoteNodeWarnings(cib: Element, { nodesUp, nodesDown, nodesFailed }: Injections): string[] {
   const names = [...nodesUp, ...nodesDown, ...nodesFailed].filter((name) => remoteNodes(cib).has(name));
   return [...new Set(names)].map(

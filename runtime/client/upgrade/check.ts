@@ -24,7 +24,9 @@ export interface UpgradeOptions {
 
 const SEVERITIES = ["blocker", "warning", "unchecked"];
 
-/** @throws SystoleError `node-too-old` if the upgrade would skip a release, `not-allowed` if ACLs hide a part of the CIB */
+/**
+ * @throws SystoleError `node-too-old` if the upgrade would skip a release, `not-allowed` if ACLs hide a part of the CIB
+ */
 export async function checkUpgrade(
   connection: Connection,
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
@@ -37,7 +39,8 @@ export async function checkUpgrade(
   requireWholeCib(report.cib);
   const status = statusOfReport(report);
 
-  // The replica of a bundle gets the release of its node at its next start.
+  // The nodes that still need the upgrade. The replicas of a bundle do not count: each gets the release of its node at
+  // its next start.
   const remaining = status.nodes
     .filter(({ kind, connection }) => kind !== "ping" && connection?.bundle === undefined)
     .filter(({ local, version = "" }) => releaseVersion(local ? report.node.version : version) !== release)
@@ -57,7 +60,9 @@ export async function checkUpgrade(
   return { ok, node: report.node.name, release, remaining, findings: problems.map(findingOf), problems };
 }
 
-/** Other advice is as true before the upgrade as after it, so it is left to `doctor`. */
+/**
+ * Whether the check reports a problem. The others are the same before and after the upgrade, and are left to `doctor`.
+ */
 export function concernsUpgrade(found: Problem): boolean {
   return blocks("upgrade")(found) || needsAction(found) || rulesOf(found).concernsUpgrade === true;
 }

@@ -16,7 +16,8 @@ export function unfinishedWork(report: StatusReport, status: ClusterStatus): Pro
     .filter(({ id }) => id !== report.node.id)
     .map(({ name }) => problem("peer-stopping", `${name} is stopping. Wait until it is back.`, name));
 
-  // Not `pendingWork`: an older coordinator never does what only this release plans.
+  // Use only what the coordinator reports. `pendingWork` would add this release's plan, which an older coordinator may
+  // never carry out.
   if (status.transition !== undefined || report.pending?.complete === false || report.pending?.resources.length)
     problems.push(problem("still-working", "The cluster is still working. Check again when it has finished."));
   return problems;

@@ -13,7 +13,7 @@ import { isDisruptive, scheduleNow } from "../change/plan.ts";
 import { verifyCib } from "../cib/verify.ts";
 import { leftRunning, withoutEnded } from "../left-running.ts";
 
-/** In a cluster at rest, each action is a difference between the two releases. */
+/** What this release's scheduler would do. In an idle cluster, each action is a difference between the two releases. */
 export function planProblems(cib: Element): Problem[] {
   const devices = fenceDevicesOf(configurationAt(cib, momentNow())).map(({ id }) => id);
   const problems = scheduleNow(withoutEnded(cib))
@@ -37,12 +37,12 @@ export async function verifyProblems(cib: Element): Promise<Problem[]> {
     if (severity === "error") return errorProblem(code, problemText(diagnostic));
 
     if (code === "constraint-enforced") {
-      // Without its ticket constraint, a service could run at two sites.
+      // Never advise removing a ticket constraint: without it, a service could run at two sites.
       const words = element === "rsc_ticket" ? ["ticket", "list"] : ["constraint", "remove", id];
       return { ...diagnosticProblem(diagnostic, text), command: commandLine(...words) };
     }
 
-    // The command in the text of a missing grant is only one step of the repair.
+    // Replace the text of a missing grant, because the command in it is only one step of the repair.
     const repair = `${id} cannot replicate on a remote node without a grant, so a failover can lose its data. Repair it before the upgrade: see docs/topics/remote-grants.md.`;
     return diagnosticProblem(diagnostic, code === "grant-missing" ? repair : text);
   });

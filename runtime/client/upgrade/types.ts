@@ -8,7 +8,7 @@ export interface UpgradeFinding {
   /** Listed in docs/reference/problems.md, or the code of an error. */
   readonly code: string;
   readonly text: string;
-  /** Corrects it, or tells more. It works while nodes run the previous release. */
+  /** A command that corrects the problem, or tells more. It works while nodes run the previous release. */
   readonly command?: string | undefined;
 }
 
@@ -22,6 +22,6 @@ export interface UpgradeReport {
   readonly remaining: readonly string[];
   /** Blockers first. */
   readonly findings: readonly UpgradeFinding[];
-  /** The same, as `doctor` lists them. */
+  /** The same problems as `findings`, in the form in which `doctor` lists them. */
   readonly problems?: readonly Problem[];
 }

@@ -1,4 +1,5 @@
-// The loop of all operations that wait: reads the status after each push, reports progress, and ends with the verdict.
+// The loop of all operations that wait: reads the status after each push, reports progress, and ends when verdict.ts
+// decides that the wait has succeeded or failed.
 
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -11,7 +12,10 @@ import type { Goal } from "./goal.ts";
 import { Snapshot } from "./snapshot.ts";
 import { type Result, Verdict } from "./verdict.ts";
 
-/** Ends the wait of an unattended script. The cluster goes on, and the error says that the result is unknown. */
+/**
+ * The default timeout, so that an unattended script ends. The cluster goes on, and the error says that the result is
+ * unknown.
+ */
 export const WAIT_TIMEOUT_MS = 10 * 60_000;
 const THROTTLE_MS = 250;
 

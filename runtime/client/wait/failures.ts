@@ -70,14 +70,14 @@ export class FailureLog {
   }
 
   of(resource: string): Failure[] {
-    return this.#failures.filter((one) => one.resource === resource);
+    return this.#failures.filter((failure) => failure.resource === resource);
   }
 
   /** Records the new failures that `isRelevant` accepts, and returns them. */
   observe(now: Snapshot, isRelevant: (failure: Failure) => boolean): Failure[] {
     const added = failuresIn(now)
-      .filter((one) => !this.#known.has(one.attempt) && isRelevant(one))
-      .map((one) => (this.#isReload(one) ? { ...one, operation: "reload" } : one));
+      .filter((failure) => !this.#known.has(failure.attempt) && isRelevant(failure))
+      .map((failure) => (this.#isReload(failure) ? { ...failure, operation: "reload" } : failure));
     for (const { attempt } of added) this.#known.add(attempt);
     this.#failures.push(...added);
     return added;
@@ -88,8 +88,8 @@ export class FailureLog {
    */
   #isReload({ resource, node, operation }: Failure): boolean {
     if (operation !== "start" && operation !== "probe") return false;
-    if (this.of(resource).some((one) => one.node === node)) return false;
-    return this.#after.planned(resource).actions.some((one) => one.node === node && isReload(one.operation));
+    if (this.of(resource).some((failure) => failure.node === node)) return false;
+    return this.#after.planned(resource).actions.some((action) => action.node === node && isReload(action.operation));
   }
 
   /** An operation whose retry has failed, too. The cluster may retry for ever, and never become idle. */

@@ -33,7 +33,10 @@ export async function awaitFirstResults(
   throw refused("timeout", `Nothing was changed, because ${awaited} has not arrived. "systole status" shows why.`);
 }
 
-/** A check that is disabled, blocked or in maintenance has no start in the plan, so nothing is due from it. */
+/**
+ * The first result that is still awaited, if any. Nothing is awaited from a check that is disabled, blocked or in
+ * maintenance, because the plan does not start it.
+ */
 function dueResult(cib: Element, names: readonly string[]): string | undefined {
   const now = snapshotOf(cib);
   const starting = [...now.primitives.keys()].filter(

@@ -117,13 +117,16 @@ function notMoved(goal: MoveGoal, now: Snapshot): Shortfall[] {
   const { resource, node, place, promoted } = goal;
   const missing = namedBy(goal, now).find((id) => {
     const meant = now.observed(id).filter(({ role }) => !promoted || role === "Promoted");
-    const isThere = meant.some((one) => now.isOn(one, node));
-    const isStuck = now.active(id).some((one) => now.isOn(one, node) && !(isRunning(one) && isObserved(one)));
+    const isThere = meant.some((activity) => now.isOn(activity, node));
+    const isStuck = now
+      .active(id)
+      .some((activity) => now.isOn(activity, node) && !(isRunning(activity) && isObserved(activity)));
     return place === "absent" ? isThere || isStuck || meant.length === 0 : !isThere;
   });
   if (missing === undefined) return [];
   const what = `does not move ${place === "absent" ? "off" : "to"} ${node}`;
-  // What a bundle has inside is excluded from every node but its replica, which explains nothing.
+  // Give no reason for a resource inside a bundle. It is excluded from every node but its replica, which explains
+  // nothing.
   if (now.configured(missing)?.parent?.config.name === "bundle")
     return [{ resource: missing, text: `"${resource}" ${what}.` }];
 
@@ -136,7 +139,8 @@ function notMoved(goal: MoveGoal, now: Snapshot): Shortfall[] {
   const placement = place !== "absent" && !promoted && instance?.node === node ? undefined : instance?.because[0];
   const cause = blocked?.because[0] ?? (place === "absent" ? undefined : there?.excluded) ?? placement;
   const because = cause === undefined ? "" : `, because ${cause.text}`;
-  const change = there?.changes.find((one) => one.goal === place)?.change;
+
+  const change = there?.changes.find((option) => option.goal === place)?.change;
   const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);
   const next = commands.length === 0 ? "" : ` To allow it: ${commands.join("; ")}.`;
   return [{ resource: missing, text: `"${resource}" ${what}${because}.${next}`, isExplained: true }];
@@ -178,7 +182,7 @@ export function reachedText(goal: Goal, now: Snapshot): string {
   }
 }
 
-/** Sentences on the primaries that have changed, unless the goal is about that. */
+/** A sentence for each primary that has moved as a side effect. Empty if moving the primary is the goal. */
 export function newPrimaries(goal: Goal, ids: readonly string[], before: Snapshot, now: Snapshot): string[] {
   const isSideEffect =
     goal.kind === "settled" || goal.kind === "restarted" || (goal.kind === "moved" && !goal.promoted);

@@ -14,7 +14,7 @@ import { snapshotOf } from "./snapshot.ts";
 import { isWork, STABLE_MS } from "./verdict.ts";
 
 const THROTTLE_MS = 100;
-/** For a cluster that was never seen busy: the time that a change needs to reach a node of an older release. */
+/** How long a cluster that was never seen busy must stay idle: the time that a change needs to reach an older node. */
 const CONFIRMATION_MS = 250;
 
 const ALL = (_resource: string): boolean => true;
@@ -64,7 +64,7 @@ export async function awaitIdle(
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
     check?.(report.cib);
     work = pendingWork(report, ignoresFailureLoops ? outsideFailureLoops(snapshotOf(report.cib, report.epochMs)) : ALL);
-    // Without a plan, the pause between two operations looks idle.
+    // If ACLs hide a part of the CIB, there is no plan, and the pause between two operations looks idle. Wait longer.
     if (isPartialView(report.cib)) quietMs = STABLE_MS;
     if (work.length > 0) [quietMs, dueAtMs] = [STABLE_MS, undefined];
     else if (dueAtMs === undefined) dueAtMs = performance.now() + quietMs;

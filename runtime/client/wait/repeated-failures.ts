@@ -7,20 +7,26 @@ import { INFINITY } from "../../model/values/score.ts";
 import { isRecovering } from "./scope.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** The latest failures that have followed an earlier one, and are so recent that the next would continue the row. */
+/**
+ * The failed operations that have followed an earlier failure on their node, and are so recent that another failure
+ * would still count as consecutive.
+ */
 export function repeatedFailures({ status }: Snapshot): FailedOperation[] {
   return status.failedOperations.filter(({ resource, node, intervalMs }) => {
     const { count = 0, lastFailureEpochSeconds = 0 } =
       status.failures.find((failure) => failure.resource === resource && failure.node === node) ?? {};
     if (!isInRow(status.epochMs / 1000 - lastFailureEpochSeconds, intervalMs)) return false;
 
-    // Only the failures of recurring monitors are counted in rows.
+    // The node counts consecutive failures only for recurring monitors. For other operations, use the fail count.
     const attributes = status.nodes.find(({ name }) => name === node)?.attributes;
     return intervalMs > 0 ? readCrashes(attributes?.[crashesAttribute(resource)]) > 1 : count > 1 && count < INFINITY;
   });
 }
 
-/** Rejects the resources that are being recovered from a repeated failure, and their dependents. That work may never end. */
+/**
+ * Returns a filter that leaves out the resources that are being recovered from a repeated failure, and their
+ * dependents. That work may never end.
+ */
 export function outsideFailureLoops(now: Snapshot): (resource: string) => boolean {
   const failing = repeatedFailures(now).map(({ resource }) => now.primitiveOf(resource));
   const looping = new Set(failing.filter((id) => isRecovering(now, id)));

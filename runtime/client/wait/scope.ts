@@ -1,5 +1,5 @@
-// Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not
-// affect, is out of scope.
+// Determines the primitives that a wait is responsible for. A primitive that was failing before the change, and that
+// the change does not affect, is out of scope.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
@@ -10,13 +10,16 @@ import { type Goal, namedBy } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface Scope {
-  /** The wait covers these, and fails if they do. */
+  /** The primitives that the wait covers. It fails if one of them fails. */
   readonly judged: readonly string[];
-  /** Work on these may still lead to the goal. Includes `judged`. */
+  /** The primitives whose pending work may still lead to the goal. Includes `judged`. */
   readonly watched: readonly string[];
-  /** The change adds, enables or repairs these, so they have to run. */
+  /** The primitives that the change adds, enables or repairs, and that therefore have to run. */
   readonly enabled: readonly string[];
-  /** What has to run is ordered after these. So their failures count, even if they were failing before. */
+  /**
+   * The primitives that must start before those that the goal names. Their failures count, even if they were failing
+   * before the change.
+   */
   readonly prerequisites: ReadonlySet<string>;
 }
 
@@ -26,6 +29,8 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
 
   const all = [...new Set([...before.primitives.keys(), ...after.primitives.keys()])];
   const related = new Related(after.cib);
+
+  // The given primitives, with all that groups, clones or constraints tie to them.
   const relatedTo = (ids: readonly string[]): ReadonlySet<string> => {
     const sets = new Set(ids.map((id) => related.setOf(id)));
     return new Set(all.filter((id) => sets.has(related.setOf(id))));
@@ -35,6 +40,7 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
   const corrected = correctedFailures(before.cib, after.cib, after.moment).map(({ resource }) => baseId(resource));
   const enabled = all.filter((id) => {
+    // A primitive that is tied to a disabled resource may rightly stay stopped.
     if (after.configured(id) === undefined || nearDisabled.has(id)) return false;
     if (before.configured(id) === undefined || before.primitives.get(id)?.disabled) return true;
     return corrected.includes(id) || (hasFailed.has(id) && hasNewParameters(before.cib, after.cib, id, after.moment));
@@ -48,6 +54,8 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   const recovering = relatedTo([...hasFailed].filter((id) => isRecovering(before, id)));
   const watched = all.filter((id) => {
     if (direct.has(id) || !nearFailure.has(id)) return true;
+
+    // Near an earlier failure, watch only work that is likely to end: a recovery may go on for ever.
     if (recovering.has(id)) return affected.has(id) && !hasFailed.has(id) && !hasWork(before, id);
     return hasWork(before, id) || (affected.has(id) && !hasFailed.has(id));
   });
@@ -62,7 +70,7 @@ function predecessorsOf(goal: Goal, snapshot: Snapshot): ReadonlySet<string> {
   const found = new Set<string>();
   if (goal.kind !== "running" && goal.kind !== "restarted") return found;
 
-  // From the last, so that a long group is walked once.
+  // Start with the last primitive, so that a long group is walked only once.
   for (const id of namedBy(goal, snapshot).reverse()) {
     if (found.has(id)) continue;
     for (const predecessor of prerequisitesOf(snapshot.cib, id, "predecessors")) found.add(predecessor);
@@ -82,7 +90,7 @@ function hasWork(snapshot: Snapshot, id: string): boolean {
 /** It is failed now, or is being tried again where it has failed. */
 export function isRecovering(snapshot: Snapshot, id: string): boolean {
   const nodes = snapshot.status.failedOperations
-    .filter((one) => snapshot.primitiveOf(one.resource) === id)
+    .filter((failure) => snapshot.primitiveOf(failure.resource) === id)
     .map(({ node }) => node);
   const isRetried = snapshot
     .planned(id)

@@ -15,7 +15,7 @@ export interface Subject {
   readonly isRequested: boolean;
   /** `Scope.enabled` has it. */
   readonly isEnabled: boolean;
-  /** Since the change. */
+  /** Its failures since the change. */
   readonly failures: readonly Failure[];
 }
 
@@ -26,7 +26,9 @@ export interface Timeline {
   readonly now: Snapshot;
 }
 
-/** Reasons by which an operator keeps something stopped or unpromoted. */
+/**
+ * The codes of the scheduler's reasons that mean that an operator keeps a resource stopped or unpromoted on purpose.
+ */
 const INTENDED: ReadonlySet<string> = new Set(["target-role", "ticket", "stop-all"]);
 const STARTING: ReadonlySet<string> = new Set(["start", "migrate_from"]);
 
@@ -35,10 +37,10 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Shortfall[] 
   const { after, now } = timeline;
   const stops = after.planned(resource).actions.filter(({ operation }) => operation === "stop");
   const isStuck = ({ node }: { readonly node: string }): boolean =>
-    [...stops, ...failures].some((one) => one.operation === "stop" && one.node === node) &&
-    now.activities(resource).some((one) => one.node === node && one.failed && !isOnlyProbed(one));
+    [...stops, ...failures].some((entry) => entry.operation === "stop" && entry.node === node) &&
+    now.activities(resource).some((entry) => entry.node === node && entry.failed && !isOnlyProbed(entry));
   // A reload for an earlier change may have failed, and a later one succeeded.
-  const isStillFailed = ({ attempt }: Failure): boolean => failuresIn(now).some((one) => one.attempt === attempt);
+  const isStillFailed = ({ attempt }: Failure): boolean => failuresIn(now).some((entry) => entry.attempt === attempt);
   const reloads = failures.filter((failure) => failure.keepsRunning && isStillFailed(failure));
   return [
     ...notStopped(now, resource, isStuck),
@@ -58,11 +60,13 @@ function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: 
   const { placements, actions } = after.planned(id);
   const running = now.observed(id);
   const planned = placements.filter(({ node, role }) => node !== undefined && role !== "Stopped").length;
-  // Instances that wait for a promotion or an attribute are not in the first plan.
-  const isLeaving = (node: string) => actions.some((one) => one.operation === "stop" && one.node === node);
+  // An instance is lost if it has failed on a node where it was to stay, and nothing has replaced it. Compare with the
+  // present plan, because the first plan lacks the instances that wait for a promotion or an attribute.
+  const isLeaving = (node: string) => actions.some((action) => action.operation === "stop" && action.node === node);
   const isLost =
     failures.some(
-      ({ operation, node }) => operation !== "probe" && !isLeaving(node) && !running.some((one) => one.node === node),
+      ({ operation, node }) =>
+        operation !== "probe" && !isLeaving(node) && !running.some((activity) => activity.node === node),
     ) && running.length < now.planned(id).placements.length;
   const isShort = isLost || (failures.length > 0 && running.length < planned);
   if (running.length > 0) {
@@ -83,6 +87,9 @@ function missingPromotion({ id, isRequested, failures }: Subject, { before, afte
   if (promoted >= wanted) return [];
   const hadNone =
     wantsPrimary(before.configured(id)) && before.running(id).length > 0 && promotedCount(before, id) === 0;
+
+  // Without a planned promotion, a primary is still expected if the goal names the resource, unless it is unpromoted on
+  // purpose; or if only its agent's score is missing, unless it ran without a primary before the change.
   const isExpected = isRequested ? !now.explained(id).some(isIntended) : !hadNone && lacksPromotionScore(now, id);
   if (!isPlanned && !isExpected) return [];
   const text = `${id} is ${promoted === 0 ? "not promoted" : `promoted on ${promoted} of ${wanted} planned nodes`}.`;
@@ -102,7 +109,7 @@ function promotedCount(snapshot: Snapshot, id: string): number {
 }
 
 function wantsPrimary(primitive: ConfiguredResource | undefined): boolean {
-  // Only what a bundle has inside is promoted.
+  // A bundle itself is never promoted, only the resource inside it.
   if (primitive?.config.name === "bundle") return false;
   if (/^(unpromoted|slave|stopped)$/i.test(primitive?.meta.get("target-role") ?? "")) return false;
   for (let part = primitive; part !== undefined; part = part.parent) {

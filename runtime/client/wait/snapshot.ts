@@ -31,16 +31,16 @@ import {
   schedule,
 } from "../../services/scheduler/mod.ts";
 
-/** Whether plans assume that it runs there: it has not failed, and its node is not unclean. */
+/** Whether the scheduler counts an instance as running: it is not stopped or failed, and its node is not unclean. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
 
 export class Snapshot {
   readonly cib: Element;
   readonly status: ClusterStatus;
   readonly moment: Moment;
-  /** By id, orphans included. A bundle counts as one more, whose instances are its containers. */
+  /** By id, orphans included. A bundle counts as a primitive too, whose instances are its containers. */
   readonly primitives: ReadonlyMap<string, ResourceStatus>;
-  /** The remote and guest nodes that have no owner, and are not lost. */
+  /** The remote and guest nodes that no member is connected to at the moment, but that are not lost. */
   readonly reconnectingNodes: ReadonlySet<string>;
   #configured: ReadonlyMap<string, ConfiguredResource> | undefined;
   #plan: Schedule | undefined;
@@ -50,13 +50,13 @@ export class Snapshot {
     this.cib = cib;
     this.status = status;
     this.moment = momentAt(status.epochMs, localZone);
-    this.primitives = new Map(status.resources.flatMap(primitivesIn).map((one) => [one.id, one]));
+    this.primitives = new Map(status.resources.flatMap(primitivesIn).map((primitive) => [primitive.id, primitive]));
     this.reconnectingNodes = new Set(
       status.nodes.flatMap(({ name, connection }) => (connection?.state === "reconnecting" ? name : [])),
     );
   }
 
-  /** Those that have succeeded. An unfencing is none. */
+  /** The fences that have succeeded since `before`. An unfencing does not count. */
   fencesSince(before: Snapshot): ClusterStatus["fencingHistory"] {
     return this.status.fencingHistory.filter(
       ({ state, action, epochMs }) => state === "done" && action !== "on" && epochMs > before.status.epochMs,
@@ -73,7 +73,10 @@ export class Snapshot {
     return instance.node === node || hostOf(this.status, instance.node) === node;
   }
 
-  /** The primitives that leave a node in standby. A connection stays if no other member can take it. */
+  /**
+   * The primitives that must leave a node in standby. Remote connections are left out, because a connection stays if no
+   * other member can take it.
+   */
   get services(): string[] {
     return [...this.primitives.values()].filter((resource) => !isConnection(resource)).map(({ id }) => id);
   }
@@ -86,18 +89,18 @@ export class Snapshot {
     return this.activities(primitive).filter(isRunning);
   }
 
-  /** Where it is known to run now. Only that reaches a goal. */
+  /** Where a primitive is known to run now. Only this counts toward a goal. */
   observed(primitive: string): readonly Activity[] {
     return this.running(primitive).filter(isObserved);
   }
 
-  /** Where it runs, or may: after a failed stop the history no longer has its role. */
+  /** Where a primitive runs, or may still run because its stop has failed. The history has no role for the latter. */
   active(primitive: string): readonly Activity[] {
     const stops = this.status.failedOperations.filter(
       ({ operation, resource }) => operation === "stop" && this.primitiveOf(resource) === primitive,
     );
     const own = this.activities(primitive).filter(
-      ({ role, failed, node }) => role !== "Stopped" || (failed && stops.some((one) => one.node === node)),
+      ({ role, failed, node }) => role !== "Stopped" || (failed && stops.some((stop) => stop.node === node)),
     );
     // The addresses of a bundle have no activities.
     const addresses = stops.filter(({ resource }) => implicitResource(this.cib, resource)?.kind === "address");
@@ -133,7 +136,7 @@ export class Snapshot {
     if (this.#configured === undefined) {
       const tops = readResources(configurationAt(this.cib, this.moment));
       const all = tops.flatMap((top) => [...(top.config.name === "bundle" ? [top] : []), ...primitivesOf(top)]);
-      this.#configured = new Map(all.map((one) => [one.id, one]));
+      this.#configured = new Map(all.map((resource) => [resource.id, resource]));
     }
     return this.#configured.get(primitive);
   }
@@ -164,7 +167,7 @@ export class Snapshot {
     };
   }
 
-  /** Without a plan, they are those that the coordinator has published. */
+  /** The rollouts of the plan. If ACLs prevent a plan, those that the coordinator has published. */
   get rollouts(): readonly Rollout[] {
     if (this.isPartial) return publishedRollouts(this.status.nodes);
     this.#plan ??= this.#schedule(false);
@@ -189,7 +192,10 @@ export class Snapshot {
     return (implicit?.kind === "container" ? implicit.bundle : baseId(id)) === primitive;
   }
 
-  /** A caller who may change the CIB sees its secrets, so a restart for a new password is planned, too. */
+  /**
+   * Runs the scheduler on unredacted values: a caller who may change the CIB sees its secrets, so the restart for a new
+   * password is planned too.
+   */
   #schedule(explain: boolean): Schedule {
     return schedule(this.cib, { ...scheduleOptionsAt(this.status.epochMs), explain });
   }

@@ -37,9 +37,11 @@ import { type Snapshot, snapshotOf } from "./snapshot.ts";
 export const STABLE_MS = 1_000;
 /** A service that was recovered is observed for one monitor interval more, up to this. */
 const MAX_OBSERVATION_MS = 60_000;
-/** Agents choose a primary in their monitors, so this is several intervals of the default monitor. */
+/**
+ * How long to wait for a promotion. Agents choose a primary in their monitors, so this is several default intervals.
+ */
 const ELECTION_MS = 60_000;
-/** Each explanation costs several plans. */
+/** How many resources an error explains. Each explanation costs several runs of the scheduler. */
 const MAX_EXPLAINED = 3;
 
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
@@ -64,6 +66,7 @@ export class Verdict {
   #notices: string[] = [];
   #last: Snapshot;
   #idleSinceMs: number | undefined;
+  /** How long the cluster must stay idle before the goal counts as reached. */
   #observationMs = 0;
 
   constructor(goal: Goal, { before, after }: CibPair, epochMs: number) {
@@ -82,7 +85,10 @@ export class Verdict {
     return this.#notices.splice(0);
   }
 
-  /** `pending`: a plan lacks the operations that began before the change. */
+  /**
+   * Judges the next snapshot. `pending` lists the operations in flight, because a plan lacks those that began before
+   * the change.
+   */
   observe(now: Snapshot, nowMs: number, pending?: StatusReport["pending"]): Result {
     if (this.#isBehind(now)) return waiting("");
 
@@ -96,6 +102,7 @@ export class Verdict {
 
     const { judged, watched } = this.#scope;
     if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
+
     const inFlight = new Set(pending?.resources.map((id) => now.primitiveOf(id)));
     const isBusy = (id: string) =>
       pending?.complete === false || inFlight.has(id) || hasWork(now, id) || awaitsOwner(now, id);
@@ -103,12 +110,14 @@ export class Verdict {
     const [rollout] = this.#rollouts(now, "running");
     if (rollout !== undefined) return this.#busy(rollout.text);
 
+    // The judged resources are idle. A problem is not final while other work or an awaited attribute may solve it.
     const problems = this.#problems(now);
     if (problems.length > 0 && watched.some(isBusy)) return this.#busy(pendingText(now, watched));
     const hasFailed = problems.some(({ resource }) => this.#failures.of(resource).length > 0);
     const attribute = hasFailed ? undefined : this.#awaitedAttribute(now, problems.length > 0);
     if (attribute !== undefined) return this.#busy(attribute);
 
+    // Nothing is pending. Decide once that has lasted long enough.
     const idleSinceMs = this.#idleSinceMs ?? nowMs;
     this.#idleSinceMs = idleSinceMs;
     const untilIdleFor = (durationMs: number, text = ""): Result | undefined =>
@@ -132,11 +141,16 @@ export class Verdict {
   /** The error for a timeout or an abort. */
   unfinished(): SystoleError {
     const text = `The cluster has not finished, and this command has stopped waiting. "systole status" shows the progress.`;
-    const details = [...this.#failures.all.map((one) => `Failed: ${failureText(one)}`), otherwiseText(this.#goal)];
+    const details = [
+      ...this.#failures.all.map((failure) => `Failed: ${failureText(failure)}`),
+      otherwiseText(this.#goal),
+    ];
     return new SystoleError(UNFINISHED[this.#goal.kind], text, { details });
   }
 
-  /** A reload is expected to cause no interruption, so the restarts after a failed one are reported. */
+  /**
+   * The result of success. A reload should cause no interruption, so the restarts after a failed reload are reported.
+   */
   #reached(now: Snapshot): Result {
     const reloaded = this.#failures.all
       .filter(({ operation }) => operation === "reload")
@@ -163,7 +177,7 @@ export class Verdict {
 
   /** The coordinator has confirmed the change, but the connected node may not have committed it yet. */
   #isBehind({ cib }: Snapshot): boolean {
-    const [old, next] = [this.#before, this.#after].map((one) => childNamed(one.cib, "configuration"));
+    const [old, next] = [this.#before, this.#after].map((snapshot) => childNamed(snapshot.cib, "configuration"));
     if (compareVersions({ ...versionOf(cib), numUpdates: 0 }, versionOf(this.#before.cib)) > 0) return false;
     return old !== undefined && next !== undefined && !sameElement(old, next);
   }
@@ -200,6 +214,7 @@ export class Verdict {
       const { resource, node } = repeated;
       return { resource, text: `${resource} keeps failing on ${node}.`, isExplained: true };
     }
+
     const lastFence = (node: string) =>
       now.status.fencingHistory.findLast(({ target, state }) => target === node && state !== "pending");
     const isFenceFailed = (node: string): boolean => {
@@ -210,14 +225,16 @@ export class Verdict {
     // A node in maintenance stops whatever is blocked there.
     const mustVacate = goal.kind === "shut-down" && !isInMaintenance(now, goal.node);
     const blocked = mustVacate ? failuresIn(now).filter(({ node }) => node === goal.node) : [];
+
+    // A failed stop is final if the fence that should follow has failed too, or if it blocks the shutdown of its node.
     const stuck = [...all, ...blocked].find(
       ({ resource, node, operation }) =>
         operation === "stop" &&
-        now.activities(resource).some((one) => {
+        now.activities(resource).some((activity) => {
           return (
-            one.node === node &&
-            one.failed &&
-            (isFenceFailed(node) || (one.blocked && !isOnlyProbed(one) && mustVacate))
+            activity.node === node &&
+            activity.failed &&
+            (isFenceFailed(node) || (activity.blocked && !isOnlyProbed(activity) && mustVacate))
           );
         }),
     );
@@ -236,14 +253,15 @@ export class Verdict {
     const deferred = deferredRestarts(this.#before.cib, this.#after.cib).map(
       ({ resource, text }): Shortfall => ({ resource, text, isExplained: true }),
     );
-    // A stop is observed directly, and must succeed so that a resource on the cycle can be deleted.
+    // A cycle of order constraints fails the wait, unless the goal is a stop that has succeeded: a resource on the
+    // cycle must be deletable.
     const own = unmet(goal, now);
     const cycle = goal.kind === "stopped" && own.length === 0 ? undefined : now.blockingCycle();
     const blocked: Shortfall[] = cycle === undefined ? [] : [{ resource: "", text: cycle, isExplained: true }];
     return [...own, ...shortfalls, ...deferred, ...blocked, ...this.#rollouts(now, "halted")];
   }
 
-  /** A rollout that the change has nothing to do with does not count. */
+  /** The rollouts in this state that the change has caused. */
   #rollouts(now: Snapshot, wanted: "running" | "halted"): Shortfall[] {
     const isAwaited = (id: string) =>
       hasNewContainers(this.#before.cib, this.#after.cib, id) ||
@@ -253,7 +271,10 @@ export class Verdict {
       .map(({ bundle, text }) => ({ resource: bundle, text, isExplained: true }));
   }
 
-  /** A command without a goal of its own also waits for the moves that a first ping result may cause. */
+  /**
+   * The text of the wait for a node attribute that is still due, such as a first ping result. It is awaited if it may
+   * solve a problem, or, for the goal `settled`, because it may cause moves.
+   */
   #awaitedAttribute({ cib, moment }: Snapshot, hasProblems: boolean): string | undefined {
     const isSettling = this.#goal.kind === "settled";
     const pending = pendingAttributes(cib, moment).find(
@@ -267,16 +288,19 @@ export class Verdict {
   /** Leads with the operation that has failed, then the state, its reasons, and what holds now. */
   #failed(problems: readonly Shortfall[]): Result {
     const { cib, status } = this.#last;
-    const isOfProblem = ({ resource }: Failure): boolean => problems.some((one) => one.resource === resource);
+    const isOfProblem = ({ resource }: Failure): boolean =>
+      problems.some((shortfall) => shortfall.resource === resource);
     const { all } = this.#failures;
     const failures = all.length > 0 ? all : failuresIn(this.#last).filter(isOfProblem);
-    const operations = [...failures.filter(isOfProblem), ...failures.filter((one) => !isOfProblem(one))];
+    const operations = [...failures.filter(isOfProblem), ...failures.filter((failure) => !isOfProblem(failure))];
     const states = problems.map(({ text }) => text);
     const lines =
       all.length > 0 ? [...operations.map(failureText), ...states] : [...states, ...operations.map(earlier)];
     const [first, ...others] = new Set(lines);
+
     const unexplained = problems.filter(({ resource, isExplained }) => !isExplained && this.#last.configured(resource));
-    // The explanation of a resource that cannot stop would say how to start or promote it.
+    // After a new failure or a failed stop, advise a cleanup instead of explaining the placement: for a resource that
+    // cannot stop, the explanation would say how to start or promote it.
     const needsCleanup = (id: string): boolean =>
       failures.some(({ resource, operation }) => resource === id && (all.length > 0 || operation === "stop"));
     const reasons = outermostResources(cib, [...new Set(unexplained.map(({ resource }) => resource))])
@@ -292,7 +316,7 @@ export class Verdict {
   }
 }
 
-/** A service in a slow crash loop runs for longer than a wait observes it. */
+/** Warns of services that run now but have failed repeatedly. In a slow crash loop, a service outlasts the wait. */
 function instabilityWarnings(goal: Goal, now: Snapshot): string[] {
   const named = namedBy(goal, now);
   return repeatedFailures(now).flatMap(({ resource, node, reason, result }) => {
@@ -314,7 +338,10 @@ function isActivating(snapshot: Snapshot, id: string): boolean {
   return snapshot.planned(id).actions.some(({ operation }) => ACTIVATING.has(operation));
 }
 
-/** A probe and the first run of a monitor count: until then the state is only assumed. A start delay may be hours. */
+/**
+ * Whether a wait has to wait for an action. A probe and the first run of a monitor count, because until then the state
+ * is only assumed. A monitor with a start delay does not count, because the delay may be hours.
+ */
 export function isWork({ operation, attributes }: GraphAction): boolean {
   return WORK.has(operation) || (operation === "monitor" && Number(attributes["CRM_meta_start_delay"] ?? 0) === 0);
 }
@@ -346,7 +373,7 @@ function activeOnText({ primitives, status }: Snapshot, node: string): string {
       managed &&
       !maintenance &&
       !agent.startsWith("stonith:") &&
-      activities.some((one) => one.node === node && one.role !== "Stopped"),
+      activities.some((activity) => activity.node === node && activity.role !== "Stopped"),
   );
   return active.length === 0 ? "" : `Waiting for ${active.map(({ id }) => id).join(", ")}: still on ${node}.`;
 }

@@ -1,7 +1,7 @@
 // The arbiter's durable compare-and-swap registers: one file each, replaced atomically and synced before the reply.
 //
-// A tag is a random id of the file plus a counter, so it never identifies two contents: not after the register is
-// deleted and recreated, and not when the same text returns.
+// Each version of a register has a tag, which a write must name. A tag is a random id of the file plus a counter, so it
+// is never reused: not after the register is deleted and recreated, and not when the same text is written again.
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { realFiles, type StoreFiles } from "../../node/store/files.ts";
 import { KeyedQueues } from "../../os/concurrency.ts";
 import { SystoleError } from "../../os/errors.ts";
 
-/** Real contents have a few hundred characters. */
+/** A generous limit: the text that a cluster stores has a few hundred characters. */
 export const MAX_REGISTER_BYTES = 65_536;
 /** Each cluster uses one register. */
 const MAX_REGISTERS = 1_024;
@@ -59,11 +59,11 @@ export class RegisterStore {
    */
   replace(name: string, text: string, condition: Condition): Promise<Replaced> {
     return this.#queues.run(name, async () => {
-      const held = await this.#load(name);
-      const meets = condition === "nothing" ? held === undefined : held?.tag === condition.tag;
+      const current = await this.#load(name);
+      const meets = condition === "nothing" ? current === undefined : current?.tag === condition.tag;
       if (!meets) return { replaced: false };
-      if (held === undefined) await this.#refuseTooMany();
-      const register = { text, tag: nextTag(held?.tag) };
+      if (current === undefined) await this.#refuseTooMany();
+      const register = { text, tag: nextTag(current?.tag) };
       this.#cache.delete(name);
       await this.#write(name, register);
       this.#cache.set(name, register);

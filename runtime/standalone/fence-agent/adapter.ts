@@ -20,7 +20,10 @@ export interface AgentAdapter {
   readonly options: readonly AgentOption[];
   /** A device for a single node needs no plug. */
   readonly needsPlug: boolean;
-  /** The option name for each parameter name in the device's messages. No key may be an ordinary word. */
+  /**
+   * Maps the device's parameter names to option names, for its messages. Every word of a message is looked up, so no
+   * key may be an ordinary word.
+   */
   readonly calls?: Readonly<Record<string, string>>;
   /** `useNetwork` allows name resolution and requests to the device. */
   readonly toRequest: (values: OptionValues, access: { readonly useNetwork: boolean }) => Promise<DeviceRequest>;
@@ -72,7 +75,7 @@ export function genericAdapter({ name, parameters }: Manifest): AgentAdapter {
       const targets = values
         .text(PLUG.name)
         ?.split(separator)
-        .filter((one) => one !== "");
+        .filter((plug) => plug !== "");
       return { parameters: Object.fromEntries(given), targets };
     },
   };

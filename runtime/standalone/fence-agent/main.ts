@@ -30,6 +30,7 @@ export interface Exported {
 const EXIT = { ok: 0, failed: 1, off: 2 } as const;
 /** Effectively no limit: the caller kills the agent at its own timeout. */
 const NO_LIMIT_MS = 2_000_000_000;
+/** The actions that only print the metadata. */
 const WITHOUT_DEVICE: ReadonlySet<string> = new Set(["metadata", "meta-data", "manpage"]);
 
 /**
@@ -60,6 +61,7 @@ async function perform(
   const given = args.length > 0 ? readArguments(args, options) : readLines(await standardInput());
   const values = new OptionValues(given, options);
   const action = (given.get("action") ?? values.text("action") ?? "").toLowerCase();
+
   if (values.flag("version")) await print(version);
   else if (values.flag("help")) await print(helpText(name, manifest, options));
   else if (WITHOUT_DEVICE.has(action)) {
@@ -202,11 +204,14 @@ async function withTarget(
   }
 }
 
-/** Under Pacemaker, the configured timeout there applies instead. */
+/**
+ * The timings from the options. `disable_timeout`, which is the default under Pacemaker, lifts the time limits, so that
+ * only the caller's timeout applies.
+ */
 function timingsOf(values: OptionValues, { device }: Manifest): PowerTimings {
-  const isOpen =
+  const disableTimeout =
     values.text("disable_timeout")?.toLowerCase() ?? `${process.env["PCMK_service"] === "pacemaker-fenced"}`;
-  const limit = (ms: number): number => (/^(1|yes|on|true)$/.test(isOpen) ? NO_LIMIT_MS : ms);
+  const limit = (ms: number): number => (/^(1|yes|on|true)$/.test(disableTimeout) ? NO_LIMIT_MS : ms);
   const timeMs = (name: string, declaredMs = 0): number =>
     values.text(name) === undefined ? declaredMs : values.milliseconds(name);
   return {

@@ -12,6 +12,7 @@ export interface AgentOption {
   readonly short?: string;
   readonly type: "string" | "boolean" | "integer" | "second";
   readonly choices?: readonly string[];
+  /** The default value. */
   readonly preset?: string;
   readonly required?: boolean;
   readonly text: string;
@@ -77,7 +78,9 @@ export class OptionValues {
   readonly #options: ReadonlyMap<string, AgentOption>;
 
   constructor(given: ReadonlyMap<string, string>, options: readonly AgentOption[]) {
-    const known = new Map(options.flatMap(({ name, before }) => [name, before].map((one) => [one, name] as const)));
+    const known = new Map(
+      options.flatMap(({ name, before }) => [name, before].map((spelling) => [spelling, name] as const)),
+    );
     this.#given = new Map(
       [...given].flatMap(([name, value]) => {
         const option = known.get(name);
@@ -88,11 +91,11 @@ export class OptionValues {
     this.#options = new Map(options.map((option) => [option.name, option]));
   }
 
-  /** Undefined for an empty value too. */
+  /** The option's value, or else its default. An empty value counts as absent. */
   text(name: string): string | undefined {
     const { preset, choices } = this.#options.get(name) ?? {};
     const value = this.#given.get(name) || preset || undefined;
-    if (value !== undefined && choices?.some((one) => one.toLowerCase() === value.toLowerCase()) === false)
+    if (value !== undefined && choices?.some((choice) => choice.toLowerCase() === value.toLowerCase()) === false)
       refuse(`The option ${name} must be one of ${choices.join(", ")}, not "${value}".`);
     return value;
   }

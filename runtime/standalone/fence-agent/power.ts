@@ -19,19 +19,22 @@ export interface Device extends PowerSwitch {
 }
 
 export interface PowerTimings {
-  /** Before off and reboot. */
+  /** The delay before off and reboot. */
   readonly delayMs: number;
-  /** Until the power state must have changed. */
+  /** The time within which the power state must change. */
   readonly changeMs: number;
-  /** After each power command. */
+  /** The pause after each power command. */
   readonly waitMs: number;
-  /** From the first "off" reading: until it is trusted, and until a reboot powers on. */
+  /**
+   * Both count from the first "off" reading: `settleMs` until that reading is trusted, `minOffMs` until a reboot powers
+   * on.
+   */
   readonly timing: { readonly settleMs: number; readonly minOffMs: number };
   /** For how long a refused "on" is retried. */
   readonly refusalsMs: number;
-  /** Between two readings. */
+  /** The longest pause between two readings of the power state. */
   readonly pauseMs: number;
-  /** For a read-only request. */
+  /** The timeout of a read-only request. */
   readonly requestMs: number;
   readonly retriesOn: number;
 }

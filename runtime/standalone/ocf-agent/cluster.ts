@@ -38,7 +38,10 @@ function toolOutput(tool: string, ...args: readonly string[]): string {
 
 const linesOf = (text: string): string[] => text.split("\n").filter((line) => line.trim() !== "");
 
-/** Pacemaker names the node in each call. A tool such as ocf-tester does not, and may run where there is no cluster. */
+/**
+ * Whether Pacemaker is the caller: it names the node in each call. A tool such as ocf-tester does not, and may run
+ * where there is no cluster.
+ */
 export function isCalledByCluster(): boolean {
   return process.env["OCF_RESKEY_CRM_meta_on_node"] !== undefined;
 }

@@ -31,7 +31,7 @@ export interface Exported {
 
 const PARAMETER = "OCF_RESKEY_";
 const META = "OCF_RESKEY_CRM_meta_";
-/** For manual calls. Pacemaker passes its own timeout. */
+/** The timeout of a call by hand. Pacemaker passes its own timeout. */
 const MANUAL_TIMEOUT_MS = 3_600_000;
 const DEFAULT_STATE_DIRECTORY = "/var/lib/pacemaker";
 const ACTION_ALIASES: ReadonlySet<string> = new Set(["reload", "status"]);
@@ -48,8 +48,8 @@ export async function runAgent(exported: Exported): Promise<never> {
 }
 
 /**
- * Pacemaker 2.1.5 does not escape a "<" that follows a character outside ASCII. It then misreads the result, and does
- * not recover the service.
+ * Prints a line to standard error in pure ASCII. Pacemaker 2.1.5 does not escape a "<" that follows a character outside
+ * ASCII. It then misreads the result, and does not recover the service.
  */
 function printLine(text: string): void {
   const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
@@ -81,7 +81,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   const calls = new AgentCalls({ load: async () => loaded }, around);
   const operation = operationOf(name, action, parameters, meta);
 
-  // The agent reports its role with each monitor.
+  // `wasPromoted` is false, because the agent reports its role with each monitor.
   const ending = await runOperation(operation, false, async (call) => {
     const plan = calls.plan(call);
     return await withDeadline(call.timeoutMs, (signal) => plan.perform(signal)).catch((error: unknown) =>
@@ -126,12 +126,15 @@ function operationOf(
     startDelayMs: 0,
     parameters,
     meta,
-    // Pacemaker counts from the start of this process.
+    // Subtract the start-up time, because Pacemaker counts from the start of this process.
     timeoutMs: Math.max(1, (Number(meta["timeout"]) || MANUAL_TIMEOUT_MS) - Math.ceil(performance.now())),
   };
 }
 
-/** State survives a reboot, as on a Systole node: a database must still know whose data it has. */
+/**
+ * The environment of the plugin. Its state is kept in a directory that survives a reboot, as on a Systole node: a
+ * database must still know whose data it has.
+ */
 function instanceDeps(name: string, nodeName: string) {
   const directory = join(process.env["HA_VARLIB"] ?? DEFAULT_STATE_DIRECTORY, `systole-${name}`);
   mkdirSync(directory, { recursive: true, mode: 0o700 });

@@ -24,8 +24,8 @@ export function metadataText(manifest: Manifest): string {
   const more = Object.entries(ACTIONS).flatMap(([needed, actions]) => (functions.includes(needed) ? actions : []));
   if (reloadable !== undefined) more.push("reload-agent");
 
-  const action = (one: string, extra = ""): string =>
-    `    <action name="${one}" timeout="${escapeXml(timeouts[one] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
+  const action = (verb: string, extra = ""): string =>
+    `    <action name="${verb}" timeout="${escapeXml(timeouts[verb] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
   const parameters = describeParameters(manifest.parameters).map((parameter, _, all) =>
     parameterText(
       { ...parameter, required: isRequiredByName(parameter, all) },

@@ -1,6 +1,6 @@
-// Implements `ctx.record` under Pacemaker, in the same cluster property as Systole uses. A patchset that names its
-// source version applies to that version only, which makes it a compare and swap.
-// Source: cibadmin(8), crm_diff(8).
+// Implements `ctx.record`, a text that all instances of a resource share, under Pacemaker. It is kept in the same
+// cluster property as Systole uses. A patchset that names its source version applies to that version only, which makes
+// it a compare and swap. Source: cibadmin(8), crm_diff(8).
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
@@ -13,7 +13,10 @@ import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import { sharedRecord, sharedRecordEdit } from "../../model/records/shared-record.ts";
 import { isCalledByCluster, runTool } from "./cluster.ts";
 
-/** Every result of an operation changes the version, so a busy cluster needs several attempts. */
+/**
+ * How long a write is retried. Every result of an operation changes the CIB's version, so a busy cluster needs several
+ * attempts.
+ */
 const RETRY_FOR_MS = 4_000;
 const MAX_BACKOFF_MS = 100;
 
@@ -44,11 +47,13 @@ async function replaceRecord(resource: string, expected: string | undefined, val
     const cib = queryCib();
     if (cib.attributes["have-quorum"] !== "1") throw new Error("The shared record cannot be written without quorum.");
     const current = sharedRecord(cib, resource);
-    // The last attempt may have been applied although its response was lost, or another node has written the same
-    // value.
+    // After a failed attempt, finding the new value proves nothing: that attempt may have been applied although its
+    // response was lost, or another node may have written the same value. Report the outcome as unknown.
     if (failure !== undefined && current === value) break;
+
     if (current !== expected) return false;
     if (current === value) return true;
+
     const { status, stderr } = runTool("cibadmin", ["--patch", "--xml-pipe"], patchFor(cib, resource, value));
     if (status === 0) return true;
     failure = stderr;

@@ -15,9 +15,9 @@ import { errorText, SystoleError } from "../../os/errors.ts";
 import { changeOf } from "./changes.ts";
 import type { Action, ActionOf, Outcome } from "./contract.ts";
 
-/** The operation was carried out, and has failed. */
+/** The error codes that mean that the operation was carried out, and has failed. */
 const FAILED: ReadonlySet<string> = new Set(["held", "fence-failed"]);
-/** Besides the category `unavailable`: the cluster may have acted, or may yet. */
+/** The error codes after which the cluster may have acted, or may yet act. The category `unavailable` counts too. */
 const UNDECIDED: ReadonlySet<string> = new Set(["coordinator-changed", "timeout", "interrupted"]);
 
 /** Never rejects. The outcome is not redacted. */
@@ -49,7 +49,8 @@ export async function applyAction(
     const applied = await (await changeOf(cluster, action)).applyApproved(approval, options);
     isCommitted = true;
     options.onProgress?.({ kind: "waiting", text: "The change is committed. Waiting for the cluster." });
-    // The summary of an undo quotes an earlier reason, with secrets that are no longer known.
+    // The summary of an undo is not shown: it quotes an earlier reason, which may contain secrets that cannot be
+    // redacted because they have left the configuration.
     const doneText = action.action === "undo" ? `Change ${action.number} is undone.` : applied.summary;
     return { state: "done", text: await applied.settled({ ...options, doneText }), details: [] };
   } catch (error) {
@@ -57,7 +58,7 @@ export async function applyAction(
   }
 }
 
-/** A request carries no version, so this check is not atomic with it. */
+/** Fences a node if the preview still holds. A fence request carries no version, so the check is not atomic with it. */
 async function fenceApproved(
   cluster: Cluster,
   action: ActionOf<"fence">,
@@ -70,7 +71,10 @@ async function fenceApproved(
   return cluster.fencing.fence(action.node, { action: action.power, ...(signal && { signal }) });
 }
 
-/** Also a request. `starting`: the primitives that it should let start. */
+/**
+ * Cleans up if the preview still holds, a check that is not atomic with the request. `starting`: the primitives that
+ * should then start.
+ */
 async function cleanupApproved(
   cluster: Cluster,
   { resource }: ActionOf<"cleanup">,
@@ -96,7 +100,7 @@ async function awaitStarts({ connection }: Cluster, resources: string[], options
 function outcomeOf(error: unknown, isCommitted: boolean): Outcome {
   if (!(error instanceof SystoleError)) return { state: "unknown", code: "bug", text: errorText(error), details: [] };
   const { code, category, message: text, details, data } = error;
-  // The page has a heading that says "failed".
+  // Prefer the bare problem to a message that begins with "Failed:", because the page's heading says that already.
   const problem = typeof data["problem"] === "string" ? data["problem"] : text;
   if (FAILED.has(code)) return { state: "failed", code, text: problem, details };
   const isUndecided = UNDECIDED.has(code) || (category === "unavailable" && code !== "veto-unknown");

@@ -11,7 +11,7 @@ import { orThrow, SystoleError } from "../../os/errors.ts";
 import { timeoutOptions } from "./commands.ts";
 import type { Action, ActionOf } from "./contract.ts";
 
-/** The others are requests to the cluster. */
+/** The actions that change the configuration. The others are requests to the cluster. */
 export type ChangeAction = Exclude<Action, ActionOf<"cleanup" | "fence" | "confirm-fence">>;
 
 export async function changeOf(cluster: Cluster, action: ChangeAction): Promise<Change> {

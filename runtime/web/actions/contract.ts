@@ -6,7 +6,7 @@ import { ConstraintSchema } from "../../client/forms/constraint.ts";
 import { closed } from "../../model/values/schema.ts";
 
 const optional = Type.Optional;
-/** One object: neither a pattern that selects several, nor a flag on the command line. */
+/** The name of one object. It can be neither a pattern that selects several, nor a flag on the command line. */
 const name = Type.String({ pattern: "^[^\\s*-][^\\s*]*$", maxLength: 256 });
 /** In an update, an empty value deletes the name. */
 const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), {
@@ -100,7 +100,7 @@ export interface Step {
   readonly downtimeMs?: number;
 }
 
-/** Redacted. */
+/** What an action would do. All texts are redacted. */
 export interface ActionPreview {
   readonly command: string;
   /** Set if there is nothing to do: why. */

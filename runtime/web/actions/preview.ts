@@ -25,7 +25,7 @@ export interface Previewed {
 
 type Findings = Omit<ActionPreview, "command"> & Pick<Approval, "harms"> & Partial<Approval>;
 
-/** `secrets` learns all that the preview, its errors and the outcome may quote. */
+/** Adds to `secrets` every secret value that the preview, its errors or the outcome may quote. */
 export async function previewAction(
   cluster: Cluster,
   { action, base: formBase }: PreviewRequest,
@@ -35,7 +35,8 @@ export async function previewAction(
   const now = await queryCib(connection);
   await secrets.learn(connection, [now.cib], newParameters(action));
   const { harms, base = now.version, ...found } = await findings(cluster, action, secrets);
-  // After the preview, so that no change can slip in between the check and its base.
+  // Refuse a form that was filled from an older configuration. This comes after the preview, so that no change can slip
+  // in between this check and the version that the preview is based on.
   if (formBase !== undefined) await requireBase(connection, formBase, await queryCib(connection));
   const { redact } = secrets;
   const preview = {

@@ -11,7 +11,7 @@ import { applyAction } from "./apply.ts";
 import type { Action, ApplyRequest, Outcome, PreviewRequest, PreviewResponse } from "./contract.ts";
 import { type Previewed, previewAction } from "./preview.ts";
 
-/** Beyond this, the oldest that is not running is forgotten. */
+/** Beyond this number, the oldest proposal that is not running is forgotten. */
 const MAX_PROPOSALS = 64;
 /** Longer than a cluster takes to settle. An action may hold a password, so it is not kept for long. */
 const LIFETIME_MS = 30 * 60_000;
@@ -90,11 +90,14 @@ export class Proposals {
     ).catch(
       (error: unknown): Outcome => ({ state: "refused", code: "not-running", text: errorText(error), details: [] }),
     );
-    // A failure lists its incidents itself.
+    // Add the notices only to a success: the error of a failure lists them itself.
     proposal.outcome = outcome.state === "done" ? { ...outcome, details: notices } : outcome;
   }
 
-  /** The history and the audit log name the holder beside the user of this process. */
+  /**
+   * Runs `work` on a connection for the holder of a token, whom the history and the audit log name beside the user of
+   * this process.
+   */
   async #connected<Result>(feed: Feed, holder: string, work: (cluster: Cluster) => Promise<Result>): Promise<Result> {
     const cluster = await feed.connect(`${holder} via the console`);
     return work(cluster).finally(cluster.close);

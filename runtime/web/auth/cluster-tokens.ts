@@ -30,9 +30,12 @@ export class ClusterTokens {
     return this.#copy;
   }
 
-  /** `isForced` does not rely on the node's announcement, which comes a moment after the change. Never rejects. */
+  /**
+   * Reads the copy again if it is outdated. `isForced` reads it in any case, because the node's announcement comes a
+   * moment after the change. Never rejects.
+   */
   async refresh(isForced: boolean): Promise<void> {
-    // A read that is under way may have begun before the change.
+    // A read that is under way may have begun before the change, so wait for it and then read again.
     const isWanted = isForced || this.#isOutdated;
     await this.#reading;
     if (!isWanted || this.#isRefused) return;

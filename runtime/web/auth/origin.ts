@@ -28,7 +28,7 @@ export const securityHeaders = secureHeaders({
   xFrameOptions: "DENY",
   // With "no-referrer", some browsers send "Origin: null".
   referrerPolicy: "same-origin",
-  // It would apply to every port of the host, and so to the services that the cluster runs there.
+  // HSTS is off: it would apply to every port of the host, and so to the services that the cluster runs there.
   strictTransportSecurity: false,
 });
 
@@ -40,7 +40,7 @@ export interface ProxyOptions {
   readonly trustedProxies?: readonly string[] | undefined;
 }
 
-/** Sets `client`. */
+/** Refuses a request with a foreign Host header, and sets the variable `client`. */
 export function requireOwnHost(
   certificate: X509Certificate | undefined,
   { publicUrl, trustedProxies = [] }: ProxyOptions,
@@ -82,7 +82,10 @@ function baseOf(url: URL, certificate: X509Certificate | undefined, publicUrl: U
   throw new SystoleError("foreign-origin", text);
 }
 
-/** SameSite is not enough: a page on another port of the same host is the same site. */
+/**
+ * Refuses requests from other origins. A SameSite cookie is not enough: a page on another port of the same host is the
+ * same site.
+ */
 export const requireOwnOrigin: MiddlewareHandler<ServerEnv> = (c, next) => {
   const { origin } = c.get("client").base;
   const isOwn = (c.req.header("origin") ?? origin) === origin;

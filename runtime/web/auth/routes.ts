@@ -15,9 +15,14 @@ import type { Session, Sessions } from "./sessions.ts";
 import { idOf } from "./token.ts";
 import type { TokenStore } from "./token-store.ts";
 
-/** Every other route needs an administrator, also one that is added later. */
+/**
+ * The routes that a reader may use. Every other route needs an administrator, including routes that are added later.
+ */
 const READER_ROUTES = /^(GET \/api\/(session|feed)|POST \/api\/query\/[^/]+)$/;
-/** It only reports. A fence or a standby may cost the quorum while the page waits for its result. */
+/**
+ * This route only reports the result of an action, so it works without quorum. A fence or a standby may cost the quorum
+ * while the page waits for its result.
+ */
 const OUTCOME_PATH = "/api/action/outcome";
 const CHANGE_KEY_HEADER = "systole-change-key";
 const MAX_LOGIN_BYTES = 4 * 1024;
@@ -29,7 +34,7 @@ const Login = Type.Object({ token: Type.String() });
 /** The response to `POST /api/login`. */
 export type LoginResult = Pick<Session, "changeKey">;
 
-/** These need no session. */
+/** The routes that need no session. */
 export function loginRoutes(sessions: Sessions, tokens: TokenStore): Hono<ServerEnv> {
   return new Hono<ServerEnv>()
     .post("/login", jsonBody(MAX_LOGIN_BYTES), async (c) => {
@@ -58,7 +63,7 @@ export function requireSession(
     const id = getCookie(c, cookieOf(c).name);
     const changeKey = c.req.header(CHANGE_KEY_HEADER);
     const isChange = !READER_ROUTES.test(`${c.req.method} ${c.req.path}`);
-    // Only a known session can make the node work.
+    // Before a change, read the tokens afresh, but only for a known session, so that strangers cannot load the node.
     if (id !== undefined) await tokens.refresh(isChange && !sessions.isUnknown(id));
     if (id !== undefined && changeKey) sessions.resume(id, changeKey, c.get("client").address);
 
@@ -83,7 +88,7 @@ function authorizeChange({ viewer, changeKey }: Session, given = ""): void {
       "not-allowed",
       `${viewer.name} has read-only access. Changes need an administrator's token.`,
     );
-  // The time to compare two hashes says nothing about the key.
+  // Compare hashes, so that the time that the comparison takes reveals nothing about the key.
   const hash = (key: string) => createHash("sha256").update(key).digest("hex");
   if (hash(given) !== hash(changeKey))
     throw new SystoleError("session-ended", "This browser has lost a part of its session, so nothing was changed.");
@@ -97,8 +102,8 @@ function endWithSession(response: ServerResponse, authenticate: () => Promise<vo
 }
 
 /**
- * The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie.
- * `__Host-` allows no path but the root.
+ * The name and options of the session's cookie. The name has the port that the browser sees, so that two consoles or
+ * tunnels on one host do not share a cookie. `__Host-` allows no path but the root.
  */
 function cookieOf(c: Context<ServerEnv>) {
   const { port, protocol, pathname: path } = c.get("client").base;

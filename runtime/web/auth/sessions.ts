@@ -1,8 +1,8 @@
 // Exchanges tokens for sessions. Sessions live in memory, and each is valid only as long as its token.
 //
-// The two secrets of a session are shares of its token. A console that does not know the session, after a failover or a
-// restart, joins them and checks the token. So no session is replicated, and nothing that the cluster stores can be
-// turned into one.
+// A session has two secrets, its cookie and its change key, which are random shares of its token (`splitToken`). A
+// console that does not know the session, after a failover or a restart, joins them and checks the token. So no session
+// is replicated, and nothing that the cluster stores can be turned into one.
 
 import { hasCode, SystoleError } from "../../os/errors.ts";
 import type { Viewer } from "../contract.ts";
@@ -12,7 +12,7 @@ import { idOf, isExpired, joinToken, matches, splitToken, type TokenRecord } fro
 /** A further login ends the token's oldest session. */
 export const MAX_SESSIONS_PER_TOKEN = 100;
 
-/** Of the sessions that have ended here, so many cannot be resumed. */
+/** How many ended sessions are remembered, so that they cannot be resumed. */
 const MAX_ENDED = 10_000;
 
 export interface Session {
@@ -38,9 +38,9 @@ export interface SessionsOptions {
 
 export class Sessions {
   readonly #options: SessionsOptions;
-  /** Oldest first. One whose token is no longer valid stays, so that its page can say why it ended. */
+  /** Oldest first. A session whose token is no longer valid stays, so that its page can say why it ended. */
   readonly #sessions = new Map<string, Session>();
-  /** Oldest first. A request that was under way at a logout must not bring its session back. */
+  /** The ids of ended sessions, oldest first. A request that was under way at a logout must not resume its session. */
   readonly #ended = new Set<string>();
   readonly #throttle = new Throttle();
 
@@ -105,8 +105,8 @@ export class Sessions {
     const { findToken, epochMs, nowMs, log } = this.#options;
     const id = idOf(token);
     const record = id === undefined ? undefined : findToken(id);
-    // Behind a tunnel, all users have one address. Failures count for each token apart, so a stranger, who knows no id,
-    // locks nobody out.
+    // Count failures by address and token. Behind a tunnel all users have one address, and a stranger, who knows no
+    // token's id, must not lock them out.
     const key = `${address} ${record?.id ?? "unknown"}`;
     if (this.#throttle.isBlocked(key, nowMs()))
       throw new SystoleError(

@@ -5,7 +5,7 @@ export const WINDOW_MS = 60_000;
 /** Bounds the memory that strangers can occupy. */
 const MAX_KEYS = 10_000;
 
-/** Counts failures by key, in a window that begins with the first. */
+/** Counts failures by key, in a window that begins with the first failure. */
 export class Throttle {
   /** Oldest first. */
   readonly #windows = new Map<string, { readonly sinceMs: number; failures: number }>();

@@ -37,7 +37,7 @@ export class TokenDirectory {
       mkdirSync(this.path, { recursive: true, mode: 0o700 });
       const file = this.#fileOf(record.id);
       writeFileAtomic(file, `${JSON.stringify(record)}\n`, { mode: 0o600, durable: true });
-      // The service runs as the directory's owner.
+      // Give the file to the directory's owner, as whom the service runs.
       const { uid, gid } = statSync(this.path);
       if (process.getuid?.() === 0) lchownSync(file, uid, gid);
     });
@@ -61,7 +61,7 @@ export class TokenDirectory {
     return this.#use((exists) => (exists ? readdirSync(this.path) : []))
       .filter((file) => file.endsWith(SUFFIX))
       .flatMap((file) => this.find(file.slice(0, -SUFFIX.length)) ?? [])
-      .sort((one, other) => one.createdEpochMs - other.createdEpochMs);
+      .sort((first, other) => first.createdEpochMs - other.createdEpochMs);
   }
 
   remove({ id }: TokenRecord): void {

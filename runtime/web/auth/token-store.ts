@@ -20,12 +20,15 @@ export class TokenStore {
     this.#links.set(record.id, record);
   }
 
-  /** A token acts as its holder. A link is for whoever has started the server, and has the rights of the process. */
+  /**
+   * The user whose ACLs apply: the holder of the token. Undefined for a login link, which is for whoever has started
+   * the server, and has the rights of the process.
+   */
   aclUserOf(id: string, holder: string): string | undefined {
     return this.#links.has(id) ? undefined : holder;
   }
 
-  /** Call it before `find`. */
+  /** Updates the copy of the cluster's tokens. Call it before `find`. */
   async refresh(isForced = false): Promise<void> {
     await this.#cluster?.refresh(isForced);
   }
@@ -38,7 +41,11 @@ export class TokenStore {
     return local === undefined || isRevoked(local, this.#cluster?.copy.revocations ?? []) ? undefined : local;
   }
 
-  /** A node that was down or is cut off cannot know of a revocation. @throws SystoleError `no-quorum` */
+  /**
+   * Refuses a token of the cluster while the node has no quorum or does not respond: such a node may not know of a
+   * revocation.
+   * @throws SystoleError `no-quorum`
+   */
   requireCurrent(id: string): void {
     if (this.#inCluster(id) === undefined || this.#cluster?.copy.hasQuorum) return;
     const text =

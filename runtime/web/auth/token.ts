@@ -23,7 +23,7 @@ export function idOf(token: string): string | undefined {
   return TOKEN.exec(token)?.[1];
 }
 
-/** Splits a valid token into two random shares. One alone says nothing about the secret. */
+/** Splits a valid token into two random shares. Either share alone says nothing about the secret. */
 export function splitToken(token: string): readonly [string, string] {
   const [, id = "", secret = ""] = TOKEN.exec(token) ?? [];
   const pad = randomBytes(SECRET_BYTES);

@@ -6,7 +6,7 @@ import type { FeedMessage, NodeLink, Snapshot } from "../contract.ts";
 import { shownEvent } from "../shown-event.ts";
 import { diff } from "./diff.ts";
 
-/** A page keeps no more. */
+/** The most events that are queued, because a page keeps no more than that. */
 const MAX_EVENTS = 1_000;
 /** Views compute ages from the snapshot's time, so that is sent now and then even if nothing else has changed. */
 const MAX_SNAPSHOT_AGE_MS = 30_000;
@@ -14,7 +14,7 @@ const MAX_SNAPSHOT_AGE_MS = 30_000;
 export class Broadcast {
   readonly #send: (message: FeedMessage) => void;
   #link: NodeLink | undefined;
-  /** As the pages have it. */
+  /** The last snapshot that was sent to the pages. */
   #snapshot: Snapshot | undefined;
   #readEpochMs = 0;
   #isBusy = false;
@@ -87,7 +87,7 @@ export class Broadcast {
 function isRepetition(before: Snapshot, after: Snapshot): boolean {
   const { epochMs, version } = before.status;
   if (Math.abs(after.status.epochMs - epochMs) >= MAX_SNAPSHOT_AGE_MS) return false;
-  // The version first, which spares most changes a second comparison of everything.
+  // Compare the version first: it differs after most changes, which saves comparing everything.
   if (diff(version, after.status.version) !== undefined) return false;
   return diff(withoutTimes(before), withoutTimes(after)) === undefined;
 }

@@ -33,7 +33,7 @@ function diffObjects(before: Members, after: Members): Patch | undefined {
   return members.length === 0 && removed.length === 0 ? undefined : { removed, members };
 }
 
-/** A resource may be named `constructor`. */
+/** Reads only own members, because a resource may be named `constructor`. */
 function own(object: Members, name: string): unknown {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }

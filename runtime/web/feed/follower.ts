@@ -1,5 +1,5 @@
-// Follows one of the given nodes: reads its status when it changes, and turns to another node when it is lost or sees
-// less than that one.
+// Follows one of the given nodes: reads its status when it changes. Switches to another node when this node is lost, or
+// when the other sees more of the cluster (see RANK).
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "../../client/mod.ts";
@@ -11,9 +11,11 @@ import { readSnapshot } from "../snapshot.ts";
 import { type Audience, connectReadOnly, monitorLiveness, SILENCE_TIMEOUT_MS } from "./node-connection.ts";
 import { type Notice, ReadSchedule } from "./read-schedule.ts";
 
-/** After every socket has failed. */
+/** The pause after every socket has failed. */
 const RETRY_INTERVAL_MS = 250;
-/** A node that responds, but whose status cannot be used, has had the work of computing it. */
+/**
+ * The pause after a node has responded with an unusable status. It is longer, because each attempt costs the node work.
+ */
 const ERROR_BACKOFF_MS = 5_000;
 /** Forming a view takes milliseconds. A page is told of one that takes longer than this. */
 const FORMATION_GRACE_MS = 1_000;
@@ -87,7 +89,10 @@ class NodeSession {
   #wake = (): void => {};
   #search: Promise<void> | undefined;
   #betterSocket: string | undefined;
-  /** A node that has had no view in this session gets no grace. */
+  /**
+   * Since when a new view has been forming. It starts in the far past, so that a node that has had no view in this
+   * session gets no grace period.
+   */
   #formingSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: Cluster, socket: string, others: readonly string[], sink: FollowerSink) {
@@ -156,7 +161,10 @@ class NodeSession {
     });
   }
 
-  /** While a new view is formed, a node counts no votes and knows no members. That says nothing about the cluster. */
+  /**
+   * Whether to withhold a status for a moment. While a new view is formed, a node counts no votes and knows no members.
+   * That says nothing about the cluster.
+   */
   #isTransient({ quorum }: ClusterStatus): boolean {
     if (quorum.established) {
       this.#formingSinceMs = undefined;

@@ -7,7 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { FEATURES } from "../../kernel/release.ts";
 
 const PROBE_INTERVAL_MS = 500;
-/** Silence is counted in intervals, so time in which this process gets no CPU does not count. */
+/** Silence is counted in timer intervals, so that time in which this process gets no CPU does not count. */
 const SILENT_INTERVALS = 6;
 /** About the time after which its peers give up a node whose main thread hangs. A busy node responds much sooner. */
 export const SILENCE_TIMEOUT_MS = SILENT_INTERVALS * PROBE_INTERVAL_MS;

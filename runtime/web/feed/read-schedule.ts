@@ -8,9 +8,12 @@ const MIN_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 2_500;
 /** Changes have stopped when none has come for two of the node's push intervals. */
 const SETTLE_MS = 100;
-/** An event precedes the change of the status that it announces by a few milliseconds. */
+/** The wait after an event, which arrives a few milliseconds before the status changes. */
 const GATHER_MS = 30;
-/** No push announces what time alone changes, such as a silent link. */
+/**
+ * The interval of reads without a push, for what time alone changes, such as a silent link: `factor` times the duration
+ * of a read, within these bounds.
+ */
 const RECHECK = { factor: 100, minMs: 2_000, maxMs: 10_000 } as const;
 
 /** `membership`: the members or the quorum have changed. */
@@ -22,6 +25,7 @@ export class ReadSchedule {
   #isRecheck = true;
   #pauseMs = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The earliest time for any read after a change, even an urgent read: one read's duration after the last. */
   #idleFromMs = Number.NEGATIVE_INFINITY;
   #recheckAtMs = Number.NEGATIVE_INFINITY;
   #startedMs = 0;
@@ -40,7 +44,8 @@ export class ReadSchedule {
     if (this.#pending === undefined) return this.#recheckAtMs;
     const { firstDueMs, lastMs, isUrgent } = this.#pending;
     if (isUrgent) return Math.max(firstDueMs, this.#idleFromMs);
-    // The end of a burst is its result, so it may borrow one pause. The next read repays that.
+    // The last change of a burst is the result that the viewer waits for, so its read may come one pause early. The
+    // next pause is longer by as much.
     const settledMs = Math.max(lastMs + SETTLE_MS, this.#pausedUntilMs - this.#pauseMs, this.#idleFromMs);
     return Math.min(Math.max(firstDueMs, this.#pausedUntilMs), settledMs);
   }

@@ -7,7 +7,8 @@ import { closed } from "../../model/values/schema.ts";
 import { defineQuery } from "./query.ts";
 
 /**
- * The report has the whole CIB, and the node serves readers slowly while it reads its fence devices for the same view.
+ * Long, because the report has the whole CIB, and the node serves readers slowly while it reads its fence devices for
+ * the same view.
  */
 const REPORT_TIMEOUT_MS = 60_000;
 
@@ -25,7 +26,7 @@ export const topology = defineQuery(none, async ({ connection }) => {
   };
 });
 
-/** Has every node read real fence devices, so a view must not repeat it on each change. */
+/** Makes every node query the real fence devices, so a view must not repeat this query on each change. */
 export const fencingReadiness = defineQuery(none, async ({ connection }) => {
   const { report, ratings, board } = await rateFencing(connection);
   const { epochMs } = report;

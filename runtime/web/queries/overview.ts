@@ -24,7 +24,8 @@ export const stopCauses = defineQuery(
   async ({ connection }, { resource }) => {
     const { placements } = await connection.call("why", { resource }, { timeoutMs: WHY_TIMEOUT_MS });
     const plannedOn = placements.flatMap(({ node }) => node ?? []);
-    const causes = plannedOn.length > 0 ? [] : placements.flatMap((one) => one.causes.map(({ text }) => text));
+    const causes =
+      plannedOn.length > 0 ? [] : placements.flatMap((placement) => placement.causes.map(({ text }) => text));
     return { plannedOn, causes: [...new Set(causes)] };
   },
 );

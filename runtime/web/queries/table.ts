@@ -45,11 +45,11 @@ export const QUERIES = {
   resource: defineQuery(closed({ id: Type.String({ maxLength: 1_024 }) }), (cluster, { id }) =>
     inspectResource(cluster.connection, id),
   ),
-  /** For other clients: the page has them from the feed. */
+  /** Only for other clients: the page gets the failed operations from the feed. */
   failedOperations: defineQuery(none, async (cluster) => (await cluster.status()).failedOperations),
 
   plugins: defineQuery(none, (cluster) => pluginInventory(cluster.connection)),
-  /** Of the plugins in the lock. The node reads and evaluates each bundle again. */
+  /** Verifies the plugins in the lock. The node reads and evaluates each bundle again. */
   pluginVerification: defineQuery(none, (cluster) => cluster.plugins.verify()),
 
   /** Runs the scheduler for each node and reads real fence devices, so a view must not repeat it on each change. */

@@ -73,7 +73,10 @@ export const openIncidents = defineQuery(closed({}), async ({ connection }) => (
   incidents: (await readOpenIncidents(connection)).map(summaryOf),
 }));
 
-/** Of the last `days`, the least available service first. `rows` has each group in place of its members. */
+/**
+ * The availability in the last `days`, the least available service first. `rows` has each group in place of its
+ * members.
+ */
 export const availability = defineQuery(
   closed({ days: Type.Integer({ minimum: 1, maximum: MAX_DAYS }) }),
   async (cluster, { days }) => {
@@ -113,7 +116,11 @@ function detailsOf(found: Incident, missing: readonly string[]) {
       name: PHASE_NAMES[phase.kind],
       periods: union(steps.filter(({ kind }) => kind === phase.kind)),
     })),
-    resources: resources.map((one) => ({ ...one, downFor: formatResourceDowntime(one), label: resourceOutcome(one) })),
+    resources: resources.map((resource) => ({
+      ...resource,
+      downFor: formatResourceDowntime(resource),
+      label: resourceOutcome(resource),
+    })),
     outages: union(resources.flatMap(({ periods }) => periods)),
     notes: missing.length === 0 ? notes : [...notes, formatMissing(missing)],
   };

@@ -6,9 +6,12 @@ import { SystoleError } from "../../os/errors.ts";
 import type { QueryName } from "../queries/table.ts";
 import { type QueryRequest, QueryThread } from "./thread.ts";
 
-/** These run the scheduler, for seconds in a large cluster. Each has its own thread, and runs there one at a time. */
+/**
+ * The queries that run the scheduler, for seconds in a large cluster. Each kind has its own thread, which runs one
+ * query at a time.
+ */
 const EXPENSIVE: readonly QueryName[] = ["whatIf", "resource"];
-/** The others mostly wait for the node. Each takes one of its 32 client slots. */
+/** The other queries mostly wait for the node, so several run at once. Each takes one of the node's 32 client slots. */
 const CONCURRENT_CHEAP_QUERIES = 6;
 export const MAX_PENDING_QUERIES = 64;
 

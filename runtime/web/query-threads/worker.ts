@@ -8,7 +8,9 @@ import { connectReadOnly } from "../feed/node-connection.ts";
 import { answerQuery } from "../queries/table.ts";
 import type { QueryReply, QueryRequest } from "./thread.ts";
 
-/** Gives a third of the CPU share of the server's main thread. On Linux, each thread has its own nice value. */
+/**
+ * Gives this thread a third of the CPU share of the server's main thread. On Linux, each thread has its own nice value.
+ */
 const NICE_INCREMENT = 5;
 
 nameThread("web-query");

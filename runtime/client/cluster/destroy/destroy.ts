@@ -1,7 +1,7 @@
 // Destroys this machine's node: disables its unit, and sets its state and configuration aside.
 //
-// The node's file is renamed first and gets its name back last. So the node cannot start with a part of its files, and
-// the next run completes an interrupted one.
+// The node's file is renamed to `node.json.destroyed-TIME` first, and gets its name back last, in its new place. So the
+// node cannot start with only a part of its files, and the next run finds and completes an interrupted run.
 
 import { renameSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -48,7 +48,10 @@ export interface Destruction {
   apply(): Promise<void>;
 }
 
-/** Changes nothing. Undefined if the directory has no node. @throws SystoleError if the node may not be destroyed */
+/**
+ * Checks and plans the destruction; only `apply` changes anything. Undefined if the directory has no node.
+ * @throws SystoleError if the node may not be destroyed
+ */
 export async function destroyNode(options: DestroyOptions): Promise<Destruction | undefined> {
   const directory = resolve(options.directory);
   const entries = entriesOf(directory);
@@ -67,6 +70,8 @@ export async function destroyNode(options: DestroyOptions): Promise<Destruction 
   const startCommand = unit === undefined ? `systole node ${shellWords(local.file)}` : "systemctl start systole";
   const check = async (): Promise<void> => {
     await requireExited(local);
+
+    // An interrupted run has passed the other checks already.
     if (!hasFile) return;
 
     requireDisarmed(local);
@@ -87,7 +92,7 @@ export async function destroyNode(options: DestroyOptions): Promise<Destruction 
   };
 
   const apply = async (): Promise<void> => {
-    // A confirmation can take any time.
+    // Check again: the operator may have taken any time to confirm.
     await check();
     if (plan.disablesUnit) await disableUnit();
     if (unit !== undefined) await releaseUnits();
@@ -100,7 +105,7 @@ function newName(): string {
   return `destroyed-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
 }
 
-/** Reads none of the files that the node's file names: they may have moved already. */
+/** Reads the node's file, but none of the files that it names, because those may have moved already. */
 function readLocalNode(directory: string, entry: string): LocalNode {
   const source = join(directory, entry);
   const { cluster, node, nodes, keyFile, stateDirectory, socket } = parseConfigFile(readConfigText(source), source);
@@ -127,7 +132,10 @@ function requireNoServices(local: LocalNode): void {
   throw refused("unmanaged", text);
 }
 
-/** The configuration comes last. A state directory directly inside it moves with it. */
+/**
+ * The moves of the state directory and then of the configuration directory. A state directory directly inside the
+ * latter moves with it.
+ */
 function planMoves({ file, keyFile, stateDirectory, socket }: LocalNode, name: string): Move[] {
   const directory = dirname(file);
   const isSeparate = ![stateDirectory, dirname(stateDirectory)].includes(directory);
@@ -151,7 +159,7 @@ function setAside(local: LocalNode, name: string, hasFile: boolean): void {
     if (hasFile) renameSync(local.file, join(directory, marker));
     syncDirectory(directory);
 
-    // A later node with the same name must not take these for its own.
+    // Delete the records of this boot, so that a later node with the same name does not take them for its own.
     rmSync(bootDirectory(local, local.node), { recursive: true, force: true });
     clearExitReason(local.socket);
 

@@ -10,7 +10,7 @@ import { DEFAULT_DIRECTORY, DEFAULT_STATE_DIRECTORY } from "../../../os/paths.ts
 export interface Move {
   readonly from: string;
   readonly to: string;
-  /** The directory stays, and these move into `to`, which lies inside it. Absent if it is renamed. */
+  /** If set, the directory stays, and these entries move into `to`, which lies inside it. Otherwise it is renamed. */
   readonly entries?: readonly string[];
 }
 
@@ -30,8 +30,8 @@ export function isWithin(path: string, directory: string): boolean {
 }
 
 /**
- * A directory is renamed, unless it is a link or a mount point, or may serve something else too.
- * Undefined if nothing is left to move.
+ * Plans how to set a directory aside. It is renamed as a whole, unless it is a link, contains a mount point, or is
+ * shared with other software. Then only the node's own entries (`isOwn`) move. Undefined if nothing is left to move.
  * @throws SystoleError `directory-unwritable`
  */
 export function planMove(directory: string, name: string, isOwn: (path: string) => boolean): Move | undefined {

@@ -17,7 +17,10 @@ import { connectApi } from "../../connection.ts";
 import { queryReport } from "../../session.ts";
 import { readUnit } from "./unit.ts";
 
-/** A removed node learns of it within seconds of its start, and the nodes of a stopped cluster exit as fast. */
+/**
+ * How long to wait for the node to exit. A removed node learns of its removal within seconds of its start, and the
+ * nodes of a stopped cluster exit as fast.
+ */
 const EXIT_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 250;
 
@@ -69,7 +72,11 @@ export function requireDisarmed({ node, stateDirectory }: LocalNode): void {
   throw refused("watchdog", text);
 }
 
-/** The store does not tell of a removal, because a node is stopped before that. @throws SystoleError `cluster-active` */
+/**
+ * Requires that no cluster counts on the node: it was removed, the whole cluster was stopped, or it is the only node.
+ * The store has no record of a removal, because a node is stopped before it is removed.
+ * @throws SystoleError `cluster-active`
+ */
 export async function requireReleased(local: LocalNode, startCommand: string): Promise<void> {
   if (wasRemoved(local.socket)) return;
 

@@ -1,4 +1,5 @@
-// The systemd unit of a node that is destroyed, and the drop-ins that the node has written for the units of its services.
+// The systemd unit of a node that is destroyed, and the drop-ins that the node has written for the units of its
+// services.
 
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +14,7 @@ const RUNTIME_UNITS = "/run/systemd/system";
 const TIMEOUT_MS = 30_000;
 
 export interface NodeUnit {
-  /** Also while it waits for a restart. */
+  /** Also true while the unit waits for a restart. */
   readonly isActive: boolean;
   readonly isEnabled: boolean;
 }
@@ -43,7 +44,10 @@ export async function disableUnit(): Promise<void> {
   await systemctl("disable", UNIT);
 }
 
-/** With their drop-ins, systemd would not restart these units until the next boot. */
+/**
+ * Deletes the node's drop-ins for the units of its services. They would keep systemd from restarting those units until
+ * the next boot.
+ */
 export async function releaseUnits(): Promise<void> {
   for (const directory of readdirSync(RUNTIME_UNITS).filter((name) => name.endsWith(".d")))
     for (const name of Object.values(DROP_INS)) rmSync(join(RUNTIME_UNITS, directory, name), { force: true });

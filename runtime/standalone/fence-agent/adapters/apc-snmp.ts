@@ -43,7 +43,7 @@ export const apcSnmp: AgentAdapter = {
   },
   async toRequest(values, access) {
     const reach = { address: await resolvedAddress(values, access), port: values.text("ipport") };
-    // Chained devices use SWITCH:OUTLET.
+    // A plug may be written SWITCH:OUTLET, as for chained devices. Only the outlet is passed on.
     const plugs = values.text("plug")?.split(values.text("plug_separator") ?? ",");
     const targets = plugs && [plugs.map((plug) => plug.replace(/^\d+:(?=\d+$)/, "")).join(",")];
 
@@ -53,7 +53,7 @@ export const apcSnmp: AgentAdapter = {
 
     const level = values.text("snmp_sec_level")?.toLowerCase();
     const isOpen = level === "noauthnopriv";
-    // The default of net-snmp.
+    // MD5 is the default of net-snmp.
     const hash = values.text("snmp_auth_prot")?.toLowerCase() ?? "md5";
     const parameters = given({
       ...reach,
