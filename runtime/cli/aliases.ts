@@ -33,7 +33,10 @@ export function withoutAlias(words: readonly string[]): readonly string[] {
   return words;
 }
 
-/** `systole node standby` still runs a node whose configuration file is called `standby`. */
+/**
+ * Whether the arguments mean `systole node FILE` with an existing file. Such a call is no alias, even if the
+ * configuration file is called `standby`.
+ */
 function startsNode([first, file, next = "--"]: readonly string[]): boolean {
   if (first !== "node" || file === undefined || !next.startsWith("-")) return false;
   try {

@@ -21,7 +21,10 @@ export interface CibDocument {
   readonly text: string;
 }
 
-/** Wraps a lone <configuration> in a <cib>. @throws SystoleError with the position, unless the file is a CIB in XML */
+/**
+ * Reads a CIB from a file, or from standard input for "-". Wraps a lone <configuration> in a <cib>.
+ * @throws SystoleError with the position, unless the file is a CIB in XML
+ */
 export async function readCibFile(io: CliIo, file: string): Promise<Element> {
   return (await readCibDocument(io, file)).cib;
 }
@@ -57,7 +60,7 @@ async function cibInReport(tar: string, file: string): Promise<string> {
   );
 }
 
-/** "-" means standard input. @throws SystoleError if it is unreadable or larger than any CIB */
+/** Reads a file, or standard input for "-". @throws SystoleError if it is unreadable or larger than any CIB */
 export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
   try {
     return file === "-" ? await io.readStdin(MAX_CIB_FILE_BYTES) : readFileBounded(file, MAX_CIB_FILE_BYTES);
@@ -94,7 +97,7 @@ function parse(text: string, file: string): Element {
   }
 }
 
-/** Returns the warnings. @throws SystoleError with all errors */
+/** Validates a CIB, and returns its warnings. @throws SystoleError with all errors */
 export function refuseInvalid(cib: Element, file: string): readonly Diagnostic[] {
   const problems = validateCib(cib);
   refuse(problems, file);

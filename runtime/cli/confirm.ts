@@ -23,7 +23,11 @@ export async function askYes(io: CliIo, question: string): Promise<boolean> {
   return answer === "yes" || answer === "y";
 }
 
-/** Requires typing a name after a warning. `what` labels the name, `otherwise` says what did not happen. */
+/**
+ * Has the operator confirm by typing `name`.
+ * @param what What to type, such as "the node's name".
+ * @param otherwise What a refusal means, such as "nothing was changed".
+ */
 export async function askForName(
   io: CliIo,
   what: string,

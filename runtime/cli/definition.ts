@@ -6,8 +6,9 @@ import type { Session } from "../client/session.ts";
 import type { CliIo } from "./io.ts";
 import type { ChangeView } from "./run-change.ts";
 
-/** Each handler declares the flags that it reads. */
+/** The code of a command. `flags` is `never` here, so that each handler can declare the flags that it reads. */
 type Handler<Args extends unknown[]> = (io: CliIo, flags: never, ...args: Args) => Promise<void>;
+/** A function of the client library that prepares a change. */
 type Operation<Args extends unknown[]> = (session: Session, ...args: Args) => Change | Promise<Change>;
 type OperationArguments<Export> = Export extends Operation<infer Args> ? Args : never;
 /** Imports a module that has this export. */
@@ -15,6 +16,7 @@ type Loader<Name extends string, Export> = () => Promise<NoInfer<Record<Name, Ex
 type Parser<Value> = (text: string, previous: Value) => Value;
 type Step = (command: Command, io: CliIo) => void;
 
+/** The type that a handler gets for an argument, by its syntax: a list for `<a...>`, perhaps a default for `[a]`. */
 type ArgumentValue<Syntax, Default> = Syntax extends `${string}...${string}`
   ? readonly string[]
   : string | (Syntax extends `<${string}>` ? never : Default);
@@ -25,9 +27,12 @@ export type AnyDefinition = Pick<Definition, "build">;
 /** The commands that were built from a `harmless` definition. */
 export const harmlessCommands = new WeakSet<Command>();
 
-/** Immutable: each method returns a longer definition. The compiler checks a handler against `Args`. */
+/**
+ * A builder of a Commander command. It is immutable: each method returns a new definition with one more step. `Args`
+ * has the types of the positional arguments, against which the compiler checks the handler.
+ */
 export class Definition<Args extends unknown[] = []> {
-  /** A `Command` keeps what it has parsed, so each command line needs a new one. */
+  /** Builds the command. A `Command` keeps what it has parsed, so each command line needs a fresh build. */
   readonly build: (io: CliIo) => Command;
 
   constructor(build: (io: CliIo) => Command) {
@@ -42,7 +47,7 @@ export class Definition<Args extends unknown[] = []> {
     });
   }
 
-  /** For shared flags and Commander's rarer features. The step must add no argument. */
+  /** Applies a function to the command, for shared flags and Commander's rarer features. It must add no argument. */
   configure(step: Step): Definition<Args> {
     return this.#extend(step);
   }
@@ -70,7 +75,7 @@ export class Definition<Args extends unknown[] = []> {
   }
 
   option<Value>(syntax: string, help: string, parserOrDefault?: Parser<Value> | string): Definition<Args> {
-    // Commander has an overload for each.
+    // The calls look the same, but select different overloads of Commander: for a parser, and for a default.
     if (typeof parserOrDefault === "function")
       return this.#extend((command) => command.option(syntax, help, parserOrDefault));
     return this.#extend((command) => command.option(syntax, help, parserOrDefault));
@@ -95,7 +100,10 @@ export class Definition<Args extends unknown[] = []> {
     });
   }
 
-  /** A parent such as `web` takes its flags from anywhere on the line, so the handler gets those too. */
+  /**
+   * Sets the handler. It also gets the flags of parent commands, because a parent such as `web` takes its flags from
+   * anywhere on the line.
+   */
   action(handler: Handler<Args>): Definition<Args> {
     return this.#extend((command, io) =>
       command.action(() =>
@@ -118,7 +126,10 @@ export class Definition<Args extends unknown[] = []> {
 
   /** Loads an operation of the client library, calls it with the command's arguments, and runs its change. */
   changes<Name extends string>(load: Loader<Name, Operation<Args>>, name: Name): Definition<Args>;
-  /** `toArguments` runs before the node is contacted, so a usage error needs no node. */
+  /**
+   * Like the first form, but `toArguments` makes the operation's arguments. It runs before the node is contacted, so a
+   * usage error needs no node.
+   */
   changes<Module, Name extends keyof Module & string>(
     load: () => Promise<Module>,
     name: Name,
@@ -140,7 +151,7 @@ export class Definition<Args extends unknown[] = []> {
   }
 }
 
-/** Undefined if the path names no command. */
+/** The subcommand at this path. Undefined if the path names no command. */
 export function commandAt(program: Command, words: readonly string[]): Command | undefined {
   return words.reduce<Command | undefined>(
     (above, word) => above?.commands.find((member) => member.name() === word),
@@ -148,6 +159,7 @@ export function commandAt(program: Command, words: readonly string[]): Command |
   );
 }
 
+/** The command and all its subcommands, at any depth. */
 export function withMembers(command: Command): Command[] {
   return [command, ...command.commands.flatMap(withMembers)];
 }

@@ -25,7 +25,7 @@ export interface FailureReport {
   readonly problem?: unknown;
 }
 
-/** Undefined for an unexpected error, which is a bug. */
+/** Describes an error for the user. Undefined for an unexpected error, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CommandExit) return { code: "", message: "", exitCode: error.exitCode, details: [] };
   if (!(error instanceof SystoleError)) return undefined;

@@ -61,7 +61,7 @@ export function processIo(): CliIo {
     get rows() {
       return terminalSize().rows;
     },
-    // Opening the input takes milliseconds, and most commands do not read it.
+    // A getter, because opening the input takes milliseconds, and most commands do not read it.
     get inIsTerminal() {
       return process.stdin.isTTY === true;
     },
@@ -73,7 +73,7 @@ export function processIo(): CliIo {
 }
 
 async function ask(question: string, { isHidden = false } = {}): Promise<string | undefined> {
-  // As a terminal, readline does the echo itself.
+  // In terminal mode, readline does the echo itself, so discarding its output hides the input.
   const nowhere = { output: new Writable({ write: (_chunk, _encoding, done) => done() }), terminal: true };
   const lines = createInterface({ input: process.stdin, ...(isHidden ? nowhere : { output: process.stderr }) });
   if (isHidden) processOutput.err(question);

@@ -29,8 +29,8 @@ export function readVerb(name: string, description: string, examples: readonly s
 }
 
 /**
- * A command that changes the configuration. Only a lone node of the unfenced mode needs --accept-loss, and its refusal
- * names it.
+ * A command that changes the configuration. --accept-loss is hidden: only a node that is alone in the unfenced mode
+ * needs it, and that node's refusal names the flag.
  */
 export function changeVerb(name: string, description: string, examples: readonly string[]): Definition {
   return nodeVerb(name, description, examples)
@@ -60,8 +60,8 @@ export function forceSwitchover(): Option {
 }
 
 /**
- * Offers that option as --force, unless --force already has a meaning: overriding a name check must not imply accepting
- * data loss.
+ * Offers --force-switchover under the shorter name --force, unless the command's --force has another meaning already:
+ * overriding a name check must not imply accepting data loss.
  */
 export function offerForce(command: Command): void {
   const named = (flag: string) => command.options.find(({ long }) => long === flag);
@@ -79,25 +79,29 @@ export function waitVerb(name: string, description: string, examples: readonly s
   return planVerb(name, description, examples).option("--wait", WAIT_HELP);
 }
 
-/** The --wait of a request that is no `Change`, and so has no goal to wait for. */
+/** Adds a --wait that waits until the cluster is idle. For requests that are not a `Change`, and so have no goal. */
 export function withIdleWait(command: Command): void {
   command.addOption(
     new Option("--wait", "wait until the cluster has nothing left to do").implies({ awaitsIdle: true }),
   );
 }
 
-/** For every command that creates something. */
+/** Adds --if-missing, which every command that creates something has. */
 export function withIfMissing(command: Command): void {
   command.option("--if-missing", "if it exists as given, succeed without a change");
 }
 
-/** Every command that changes something takes --yes, --wait and --no-wait. Its help shows those that have an effect. */
+/**
+ * Lets every command that changes something accept --yes, --wait and --no-wait. The flags that a command has not
+ * defined itself are hidden from its help.
+ */
 export function acceptCommonFlags(command: Command): void {
   const has = (flag: string) => command.options.some(({ long }) => long === flag);
-  // Harmless commands only read, unless they create or start something. Groups have no --json.
+  // A harmless command changes something only if it creates (--if-missing) or starts (--reason) something. Any other
+  // command does, except a group of subcommands, which has no --json.
   const isChanging = harmlessCommands.has(command) ? has("--if-missing") || has("--reason") : has("--json");
   if (!isChanging) return;
 
-  // In this order: a --no-wait that comes first makes waiting the default.
+  // The order matters: if --no-wait is defined before --wait, Commander makes waiting the default.
   for (const flag of ["--yes", "--wait", "--no-wait"]) if (!has(flag)) command.addOption(new Option(flag).hideHelp());
 }

@@ -25,7 +25,7 @@ export function parseParameters(pairs: readonly string[], code: ErrorCode): Reco
   return Object.fromEntries(pairs.map((pair) => splitPair(pair, code, `Write parameters as NAME=VALUE, not ${pair}.`)));
 }
 
-/** False means no monitor, and undefined the default. */
+/** Validates the value of --monitor. Returns false for no monitor, and undefined for the default interval. */
 export function readInterval(interval: string | boolean | undefined): string | false | undefined {
   if (interval === false) return false;
   if (typeof interval !== "string") return undefined;

@@ -16,7 +16,7 @@ const MAX_HELP_WIDTH = 110;
 /** The names of top-level commands, separated by spaces, and the loader of their definitions. */
 type Entry = readonly [names: string, load: () => Promise<AnyDefinition | AnyDefinition[]>];
 
-/** By the headings of the help, in its order. */
+/** The top-level commands under the headings of the help, in the help's order. */
 const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   "Daily operation": [
     ["status", async () => (await import("./commands/status/command.ts")).statusCommand],
@@ -87,7 +87,10 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
 
 const COMMANDS = Object.values(GROUPS).flat();
 
-/** Scripts find the commands under "Commands:", up to the next heading that ends with a colon. */
+/**
+ * The help's heading for an entry. The first heading is preceded by "Commands:", because scripts look for the commands
+ * from there up to the next heading that ends with a colon.
+ */
 function headingOf(entry: Entry): string {
   const groups = Object.entries(GROUPS);
   const [heading] = groups.find(([, entries]) => entries.includes(entry)) ?? [];
@@ -98,7 +101,7 @@ function entryOf(name: string | undefined): Entry | undefined {
   return COMMANDS.find(([names]) => names.split(" ").some((each) => each === name));
 }
 
-/** The program as far as a command line needs it that starts with `word`. */
+/** Builds the program with only the command `word`. If `word` is unknown, all commands are loaded. */
 function programFor(io: CliIo, word: string | undefined): Promise<Command> {
   if (word === "--version") return createProgram(io, []);
   const entry = entryOf(word);
@@ -168,7 +171,7 @@ function prepare(command: Command, io: CliIo): Command {
 
 /** Runs one command line, without node and the program name, and returns the exit code. */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  // The parser's own help command looks at one word only.
+  // Commander's help command reads only one word, so `help resource move` becomes `resource move --help`.
   const isNestedHelp = argv[0] === "help" && argv.length > 2;
   const words = withoutAlias(isNestedHelp ? [...argv.slice(1), "--help"] : argv);
   const program = prepare(await programFor(io, words[0]), io);

@@ -39,7 +39,9 @@ export function runChange(
   });
 }
 
-/** An operator at a terminal is asked for confirmation; scripts are not. */
+/**
+ * The client library's options for these flags. An operator at a terminal is asked for confirmation; scripts are not.
+ */
 export function applyOptions(io: CliIo, flags: ChangeOptions): ApplyOptions {
   const { reason, acceptLoss, yes, json, forceSwitchover } = flags;
   const isInteractive = io.inIsTerminal && io.outIsTerminal && !yes && !json;
@@ -50,7 +52,7 @@ export function applyOptions(io: CliIo, flags: ChangeOptions): ApplyOptions {
       printDangers(io, dangers);
       if (isInteractive) await countDown(io);
     },
-    // A getter, because it takes over Ctrl-C: until the wait begins, that simply ends the command.
+    // A getter, because reading the signal takes over Ctrl-C. Until the wait begins, Ctrl-C simply ends the command.
     get signal() {
       return io.interrupted();
     },
@@ -90,7 +92,7 @@ function formatVeto({ forceFlag = "--force-switchover" }: ChangeOptions, { messa
   return `${message} To go ahead without this check, at the risk of ${data["risk"]}, add ${forceFlag}.`;
 }
 
-/** With --wait, returns when the cluster has carried the change out. */
+/** Prints the result of a change. With --wait, also waits until the cluster has carried the change out. */
 export async function printApplied(
   io: CliIo,
   flags: ChangeOptions,
@@ -122,7 +124,7 @@ export async function printPreview(io: CliIo, flags: ChangeOptions, change: Chan
   printResult(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
 }
 
-/** A veto is only a warning here, and the plan is still shown. */
+/** Previews a change, and prints its dangers. A veto is only a warning here, and the plan is still shown. */
 export async function previewChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Preview> {
   const preview = await change.preview(applyOptions(io, flags));
   printDangers(io, preview.dangers ?? []);

@@ -33,7 +33,10 @@ export function socketPath(io: CliIo, options: { readonly socket?: string }): st
   return options.socket ?? (io.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
 }
 
-/** Closes the connection when the work ends. */
+/**
+ * Runs `work` on a session with the node, and then closes the connection. With `awaitsIdle`, first waits until the
+ * cluster has nothing left to do.
+ */
 export async function withClient<T>(
   io: CliIo,
   options: SessionOptions,
@@ -83,7 +86,7 @@ export function printResult(
   else io.out(`${asLines(lines)}${text}\n`);
 }
 
-/** Each replaces the final period of the message. */
+/** Endings for error messages, by the library option that resolves the error. Each replaces the final period. */
 const FLAG_HINTS: Readonly<Record<string, string>> = {
   force: "; --force applies the file anyway.",
   ignoreFailedReload: ", or restart with --ignore-failed-reload.",

@@ -8,7 +8,7 @@ import { aliasesAfter, withoutAlias } from "./aliases.ts";
 import { commandAt, harmlessCommands, withMembers } from "./definition.ts";
 import type { FailureReport } from "./failure.ts";
 
-/** A command group does nothing itself. */
+/** Whether a command is safe to suggest. A group of subcommands is, because it does nothing itself. */
 function isHarmless(command: Command): boolean {
   return harmlessCommands.has(command) || (command.commands.length > 0 && command.registeredArguments.length === 0);
 }
@@ -32,10 +32,13 @@ export function suggestCommand(program: Command, path: readonly string[], typed:
   const all = [...members.map((member) => [member.name(), member] as const), ...aliases];
   const harmless = all.flatMap(([word, command]) => (command !== undefined && isHarmless(command) ? [word] : []));
 
+  // A verb such as `show` at the top level probably lacks `resource`.
   const isHarmlessVerb = withMembers(program).some(
     (command) => command.name() === typed && harmlessCommands.has(command),
   );
   if (isHarmlessVerb && path.length === 0 && commandAt(program, ["resource", typed])) return `resource ${typed}`;
+
+  // If the input looks like a harmless command, suggest only a harmless one. Otherwise a clear typo may match any.
   const isMeantHarmless = isHarmlessVerb || harmless.some((word) => word.startsWith(typed));
   const typoMatch = isMeantHarmless ? undefined : all.find(([word]) => isTypoOf(typed, word))?.[0];
   return typoMatch ?? nearest(typed, harmless) ?? harmless.find((word) => typed.length > 2 && word.startsWith(typed));
@@ -74,7 +77,7 @@ function innermostCommand(argv: readonly string[], program: Command): string {
   let command = program;
   const words = ["systole"];
   for (const word of argv) {
-    const member = command.commands.find((one) => one.name() === word);
+    const member = command.commands.find((subcommand) => subcommand.name() === word);
     if (member === undefined) break;
     command = member;
     words.push(word);

@@ -22,7 +22,7 @@ export function parseListenAddress(text: string): { readonly address: string; re
   );
 }
 
-/** `name` is the server's, such as "the arbiter". */
+/** Reads the certificate and its key, if given. `name` names the server in errors, such as "the arbiter". */
 export function readTlsFiles({ cert, key }: ListenFlags, name: string): TlsIdentity | undefined {
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)

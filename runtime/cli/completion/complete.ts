@@ -23,11 +23,13 @@ export async function complete(
   const program = await outline(before.find((word) => !word.startsWith("-")));
   const line = parseCommandLine(program, before);
   const at: CompletionContext = { command: line.path.join(" "), args: line.args, given: line.given };
+
   // Commands and flags are completed without the code that asks a node.
   const namesFor: Lookup = async (what) => (await import("./names.ts")).namesFor(io, options, what, at);
   const found = await candidates(namesFor, line, last);
   const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
   const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && SHELL_SAFE.test(word));
+
   // bash replaces only the text after the last "=" or ":".
   const kept = shell === "bash" ? Math.max(last.lastIndexOf("="), last.lastIndexOf(":")) + 1 : 0;
   return fitting.map((word) => word.slice(kept));
@@ -46,7 +48,7 @@ async function candidates(namesFor: Lookup, { command, args, open }: ParsedComma
   return [...members, ...(argument.argChoices ?? (await namesFor(argument.name())))];
 }
 
-/** Of `n1,n2` only the last part is completed. */
+/** The completions of an option's value. In a list such as `n1,n2`, only the last part is completed. */
 async function valuesOf(namesFor: Lookup, what: string, last: string): Promise<string[]> {
   const isList = what.endsWith(",...");
   const before = isList ? last.slice(0, last.lastIndexOf(",") + 1) : "";
@@ -55,7 +57,7 @@ async function valuesOf(namesFor: Lookup, what: string, last: string): Promise<s
   return names.filter((name) => !listed.includes(name)).map((name) => `${before}${name}`);
 }
 
-/** `node` of `--node <node>`. */
+/** The name of an option's value in the help: `node` for `--node <node>`. */
 function placeholder({ flags, long }: Option): string {
   if (long === "--meta") return "meta";
   return /[<[](.+)[>\]]/.exec(flags)?.[1] ?? "";
@@ -63,8 +65,10 @@ function placeholder({ flags, long }: Option): string {
 
 interface ParsedCommandLine {
   readonly command: Command;
+  /** The words that name the command, such as `resource`, `create`. */
   readonly path: readonly string[];
   readonly args: readonly string[];
+  /** The values of the options so far, and the flags that take no value. */
   readonly given: readonly string[];
   /** The option that still needs its value. */
   readonly open: Option | undefined;
@@ -86,7 +90,7 @@ function parseCommandLine(program: Command, words: readonly string[]): ParsedCom
       if (option?.required) open = option;
       else if (option !== undefined) given.push(word);
     } else {
-      const member = args.length === 0 ? command.commands.find((one) => one.name() === word) : undefined;
+      const member = args.length === 0 ? command.commands.find((subcommand) => subcommand.name() === word) : undefined;
       if (member === undefined) args.push(word);
       else {
         command = member;

@@ -1,5 +1,5 @@
 // Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields
-// no names and no error. What only one kind of name needs is imported when it is asked for.
+// no names and no error. A module that only one kind of name needs is imported on demand.
 
 import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
@@ -25,6 +25,7 @@ export async function namesFor(
   what: string,
   at: CompletionContext,
 ): Promise<readonly string[]> {
+  // The id of a new object is the user's choice.
   if (at.command.endsWith(" create") && at.args.length === 0 && !what.includes("=")) return [];
 
   if (what === "name" && at.command.startsWith("property"))
@@ -42,6 +43,7 @@ export async function namesFor(
       .map((name) => `systole:${name}`);
   if (what === "operation...") return OPERATION_NAMES;
   if (what === "on|off") return ["on", "off"];
+  // In the sentence of a constraint, the verb follows the resource.
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))
     return (await import("../../model/constraint-text.ts")).VERBS;
 

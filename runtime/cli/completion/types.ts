@@ -11,9 +11,9 @@ export interface CompletionContext {
   readonly command: string;
   /** The arguments before the word being completed. */
   readonly args: readonly string[];
-  /** The values of `--param` and similar options so far. */
+  /** The values of `--param` and similar options so far, and the flags that take no value. */
   readonly given: readonly string[];
 }
 
-/** Builds the command tree as far as a line needs it whose first argument is `name`. */
+/** Builds as much of the command tree as is needed to complete a line whose first argument is `name`. */
 export type Outline = (name: string | undefined) => Promise<Command>;

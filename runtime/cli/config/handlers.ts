@@ -16,7 +16,9 @@ import { type CliIo, renderOptions } from "../io.ts";
 import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../session.ts";
 
-/** Lets monitoring and CI tell a difference from a failure. */
+/**
+ * The exit code of `config plan` if the cluster differs. It lets monitoring and CI tell a difference from a failure.
+ */
 const DIFFERS = 2;
 
 export async function printFile(io: CliIo, options: SessionOptions, what: "export" | "types"): Promise<void> {
@@ -89,7 +91,7 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
   });
 }
 
-/** Unlike other commands, this one also requires --yes of scripts. */
+/** Asks before services are interrupted. Unlike other commands, `config apply` also requires --yes in scripts. */
 async function confirmInterruptions(
   io: CliIo,
   { yes, json }: ApplyFlags,

@@ -25,7 +25,7 @@ function dummy(id: string): string {
   );
 }
 
-/** Fencing, a web server, a group on the promoted database, and two clones. */
+/** The configuration: fencing, a web server, a group that runs with the promoted database, and two clones. */
 export function demoConfiguration({ directory, nodes, webAddress, webPort, webProgram }: DemoCluster): string {
   const url = `http://${webAddress}:${webPort}/`;
   const web = attributes("instance_attributes", "web-parameters", {

@@ -26,14 +26,17 @@ import { findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 import type { LinkAddresses } from "./relay.ts";
 
-/** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
+/**
+ * An environment variable that marks every process of a node, with the value `DIRECTORY/NODE`. The demo's fence device
+ * "powers off" a node by killing the processes that have it.
+ */
 export const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
 /** All of 127.0.0.0/8 is local, so each link can have its own network. */
 const LINK_NETWORKS = ["127.10", "127.20"] as const;
 const WEB_ADDRESS = "127.0.0.80";
 const NODE_COUNT = 3;
-/** By link, then by node. */
+/** The addresses of the nodes: by link, then by node. */
 export const LINKS: readonly (readonly LinkAddresses[])[] = LINK_NETWORKS.map((network) =>
   Array.from({ length: NODE_COUNT }, (_, index) => ({
     own: `${network}.0.${index + 1}`,
@@ -198,7 +201,7 @@ export class DemoCluster {
       keyFile: join(this.directory, "cluster.key"),
       stateDirectory: join(node.directory, "state"),
       socket: node.socketPath,
-      // The demo needs no root.
+      // The demo runs without root, so it should not warn that it cannot raise its priority.
       warnWithoutPriority: false,
       ...given({ detectionTimeoutMs: options.detectionTimeoutMs }),
     };

@@ -17,7 +17,7 @@ function detection(text: string): number {
 /** A closed terminal or a broken pipe must not prevent the cleanup. */
 function ignoreStreamErrors(): void {
   for (const stream of [process.stdin, process.stdout, process.stderr]) {
-    // Other commands exit at once; this one must stop three nodes first.
+    // Replaces the usual handler, which exits at once. The demo must stop its three nodes first.
     stream.removeAllListeners("error");
     stream.on("error", () => {});
   }

@@ -12,7 +12,7 @@ export class Faults implements DemoControls {
   readonly #relay: Relay;
   readonly #note: (text: string) => void;
   readonly #listeners = new Set<(nodes: readonly DemoNodeState[]) => void>();
-  /** Of the nodes whose process exists. */
+  /** The nodes whose process exists, but does not run normally. */
   readonly #states = new Map<DemoNode, "frozen" | "restarting">();
   #isClosed = false;
 
@@ -52,7 +52,7 @@ export class Faults implements DemoControls {
     this.#notify();
   }
 
-  /** Returns what was done. */
+  /** Performs an action, and returns a sentence that says what was done. */
   #apply(action: DemoAction, node: DemoNode): string {
     const { name, process } = this.stateOf(node);
     if (action === "cut" || action === "heal") {

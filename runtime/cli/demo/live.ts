@@ -111,7 +111,9 @@ function eventPrinter(): (event: ClusterEvent) => void {
   };
 }
 
-/** A promise that is resolved by a signal or by `now`. */
+/**
+ * Waits for the user to quit. `asked` resolves on a signal or a call of `now`; `forget` removes the signal handlers.
+ */
 function untilQuit(): { asked: Promise<void>; now: () => void; forget: () => void } {
   let now = (): void => {};
   const asked = new Promise<void>((resolve) => {
@@ -125,6 +127,7 @@ function untilQuit(): { asked: Promise<void>; now: () => void; forget: () => voi
   return { asked, now, forget: cancel };
 }
 
+/** Starts the nodes, waits until they have formed a cluster, and configures its resources. */
 async function begin({ cluster, watch, faults, note }: Live): Promise<void> {
   faults.startAll();
   note("Three nodes started; waiting for their first common view.");
@@ -140,6 +143,7 @@ async function begin({ cluster, watch, faults, note }: Live): Promise<void> {
   note(`From a second terminal: npx systole status --socket ${cluster.nodes[0]?.socketPath ?? ""}`);
 }
 
+/** Stops all nodes cleanly, and returns the exit code. */
 async function end({ cluster, watch, faults }: Live): Promise<number> {
   watch.close();
   // A node that is cut off could not agree on its departure with the others.
@@ -245,7 +249,7 @@ class Screen {
     const colour = process.env["NO_COLOR"] === undefined;
     const options: RenderOptions = { width: columns, colour, unicode: /utf-?8/i.test(process.env["LANG"] ?? "UTF-8") };
     const footer = this.#footer(options);
-    // The terminal wraps the link: cut or split here, it could not be opened.
+    // The terminal is left to wrap the link. If it were cut or split here, it could not be opened.
     const link = `${CONSOLE_LABEL}${this.#live.loginLink}`;
     const bodyRows = rows - footer.length - Math.ceil(link.length / columns) - 1;
     const body = this.#body(options).slice(0, Math.max(bodyRows, 1));

@@ -47,7 +47,11 @@ export async function runOnce(kill: Kill, options: DemoOptions, write: (line: st
   process.once("SIGTERM", onSignal);
 
   try {
-    return { ok: true, ...(await unlessAborted(live(kill, { cluster, watch, note }), interrupted.signal)), kill };
+    return {
+      ok: true,
+      ...(await unlessAborted(runScenario(kill, { cluster, watch, note }), interrupted.signal)),
+      kill,
+    };
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     for (const node of cluster.nodes) write(`--- last lines of ${node.name}'s log\n${cluster.lastLog(node)}`);
@@ -62,7 +66,7 @@ export async function runOnce(kill: Kill, options: DemoOptions, write: (line: st
 
 type Figures = Required<Pick<OnceResult, "failoverMs" | "detectMs" | "fenceMs" | "startMs">>;
 
-async function live(kill: Kill, demo: Demo): Promise<Figures> {
+async function runScenario(kill: Kill, demo: Demo): Promise<Figures> {
   await bringUp(demo);
   const victim = await chooseVictim(kill, demo);
   const figures = await failOver(kill, victim, demo);
@@ -71,7 +75,7 @@ async function live(kill: Kill, demo: Demo): Promise<Figures> {
   return figures;
 }
 
-/** Throws `failure` if the wait has timed out. */
+/** Returns the result of a wait. If the wait has timed out, throws an error with the text `failure`. */
 async function orTimeout<T>(waiting: Promise<T | undefined>, failure: string): Promise<T> {
   const value = await waiting;
   if (value === undefined) throw new SystoleError("no-answer", failure);
@@ -141,7 +145,10 @@ async function failOver(kill: Kill, victim: DemoNode, { cluster, watch, note }: 
     note(`${signal} to ${victim.name}`);
 
     const response = await orTimeout(
-      probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.progress),
+      probe.waitFor(
+        (answer) => answer.startedEpochMs >= killedEpochMs && answer.node !== victim.name,
+        cluster.progress,
+      ),
       `web did not answer from another node, ${IDLE_TIMEOUT_TEXT}.`,
     );
     const failoverMs = response.answeredEpochMs - killedEpochMs;
@@ -150,7 +157,7 @@ async function failOver(kill: Kill, victim: DemoNode, { cluster, watch, note }: 
     const after = (event: ClusterEvent): boolean => event.epochMs >= killedEpochMs && event.durationMs !== undefined;
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
       const event = await orTimeout(
-        watch.waitForEvent((one) => after(one) && wanted(one), cluster.progress),
+        watch.waitForEvent((candidate) => after(candidate) && wanted(candidate), cluster.progress),
         `No node reported ${what}.`,
       );
       note(event.text);
@@ -159,11 +166,15 @@ async function failOver(kill: Kill, victim: DemoNode, { cluster, watch, note }: 
 
     return {
       failoverMs,
-      detectMs: await duration("the failure", (one) => one.code === "departed" && one.node === victim.name),
-      fenceMs: await duration("the fence", (one) => one.kind === "fence" && one.code === "fenced"),
+      detectMs: await duration(
+        "the failure",
+        (candidate) => candidate.code === "departed" && candidate.node === victim.name,
+      ),
+      fenceMs: await duration("the fence", (candidate) => candidate.kind === "fence" && candidate.code === "fenced"),
       startMs: await duration(
         "the start",
-        (one) => one.kind === "operation" && one.resource === "web" && one.code === "start-done",
+        (candidate) =>
+          candidate.kind === "operation" && candidate.resource === "web" && candidate.code === "start-done",
       ),
     };
   } finally {
@@ -195,6 +206,9 @@ async function stopCleanly({ cluster, watch, note }: Demo): Promise<void> {
   }
   const left = await cluster.leftovers();
   if (left.length > 0)
-    throw new SystoleError("no-answer", `Processes were left behind: ${left.map((one) => one.pid).join(", ")}.`);
+    throw new SystoleError(
+      "no-answer",
+      `Processes were left behind: ${left.map((leftover) => leftover.pid).join(", ")}.`,
+    );
   note("all nodes stopped cleanly, nothing left running");
 }

@@ -14,7 +14,7 @@ import type { DemoCluster, DemoNode } from "./cluster.ts";
 import { demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";
 
-/** A call fails by itself when its node exits; this covers a node that hangs. */
+/** A call fails by itself when its node exits; this timeout covers a node that hangs. */
 const CHANGE_TIMEOUT_MS = 300_000;
 const WHO = "demo";
 
@@ -73,7 +73,7 @@ export function settledWeb(
 /** The node on which a primitive is active. */
 export function runsOn(resources: readonly ResourceStatus[], id: string): string | undefined {
   for (const resource of resources) {
-    const active = resource.id === id ? resource.activities.find((one) => one.role !== "Stopped") : undefined;
+    const active = resource.id === id ? resource.activities.find((activity) => activity.role !== "Stopped") : undefined;
     const found = active?.node ?? runsOn(resource.members, id);
     if (found !== undefined) return found;
   }
@@ -84,7 +84,9 @@ function everythingRuns(resources: readonly ResourceStatus[], instances: number)
   return resources.every((resource) => {
     if (resource.kind === "primitive") return isActive(resource, 1);
     if (resource.kind === "group") return everythingRuns(resource.members, instances);
-    const promoted = resource.members.some((one) => one.activities.some((activity) => activity.role === "Promoted"));
+    const promoted = resource.members.some((member) =>
+      member.activities.some((activity) => activity.role === "Promoted"),
+    );
     if (resource.kind === "promotable" && !promoted) return false;
     return resource.members.every((member) => isActive(member, instances));
   });
@@ -92,13 +94,13 @@ function everythingRuns(resources: readonly ResourceStatus[], instances: number)
 
 function isActive(resource: ResourceStatus, instances: number): boolean {
   const active = resource.activities.filter(
-    (one) => one.role !== "Stopped" && one.pending === undefined && !one.failed,
+    (activity) => activity.role !== "Stopped" && activity.pending === undefined && !activity.failed,
   );
   return active.length === instances;
 }
 
 export function nodeNamed(cluster: DemoCluster, name: string): DemoNode {
-  const node = cluster.nodes.find((one) => one.name === name);
+  const node = cluster.nodes.find((candidate) => candidate.name === name);
   if (node === undefined) throw new SystoleError("not-found", `The demonstration has no node called ${name}.`);
   return node;
 }

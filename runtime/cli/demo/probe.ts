@@ -8,7 +8,7 @@ import { tryParseJson } from "../../model/values/text.ts";
 import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 
 export const POLL_INTERVAL_MS = 2;
-/** Only for a server that hangs: the requests to a killed one fail at once. */
+/** This timeout matters only if the server hangs: requests to a killed server fail at once. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Bounds the requests that pile up at a frozen (SIGSTOP) server. */
 const MAX_IN_FLIGHT = 64;

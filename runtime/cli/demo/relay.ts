@@ -1,12 +1,13 @@
-// The network of the interactive demo, which can be cut without root. Each node's file lists its peers at addresses of
-// this relay. The relay has its own thread: a launcher that waits for its terminal must not separate the nodes.
+// The network of the interactive demo: a UDP relay, which can cut a node off without root. Each node's configuration
+// lists its peers at addresses of this relay. The relay has its own thread, so that the nodes stay connected while the
+// main thread waits for its terminal.
 
 import { once } from "node:events";
 import type { Worker } from "node:worker_threads";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { startOrdinaryWorker } from "../../os/threads.ts";
 
-/** A node on one link: where it listens, and where its peers send to. */
+/** The addresses of a node on one link: `own` is where the node listens, and `relayed` is where its peers send to. */
 export interface LinkAddresses {
   readonly own: string;
   readonly relayed: string;

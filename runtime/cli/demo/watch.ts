@@ -10,12 +10,13 @@ import type { DemoNode } from "./cluster.ts";
 import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 
 const CONNECT_INTERVAL_MS = 80;
-/** A frozen node stays silent until it is killed, and one on a busy machine is slow. */
+/** Generous, because a node on a busy machine is slow. A frozen node stays silent until it is killed. */
 const CONNECT_TIMEOUT_MS = 30_000;
 /** Longer than for a command: all nodes of the demonstration share one machine. */
 const STATUS_TIMEOUT_MS = 30_000;
 /**
- * Some changes of the status are not pushed. Most of them follow a push, so the poll backs off while the node is quiet.
+ * The status is also polled, because some changes are not pushed. Most of those follow a push, so the interval grows
+ * while the node is quiet.
  */
 const POLL_INTERVAL_MS = { min: 250, max: 1_000 } as const;
 
@@ -61,6 +62,7 @@ class NodeWatch {
     }, delayMs);
   }
 
+  /** Reads the status. If a read is under way, one more read follows it. */
   async #refresh(): Promise<void> {
     this.#again = true;
     if (this.#reading) return;

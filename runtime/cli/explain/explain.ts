@@ -38,7 +38,7 @@ export interface ExplainOptions extends SessionOptions {
   readonly setDatetime?: string;
 }
 
-/** `status` is present for a running cluster. */
+/** What is explained: a CIB and, for a running cluster, its status. */
 interface Subject {
   readonly cib: Element;
   readonly status?: ClusterStatus;
@@ -143,7 +143,7 @@ function asData(cib: Element, report: ExplainReport): ExplainData {
   return {
     ...given({ node: report.nodeView }),
     nodeActions: report.nodeActions,
-    resources: report.instances.map((one) => ({ ...one, nodes: one.nodes.map(nodeData) })),
+    resources: report.instances.map((instance) => ({ ...instance, nodes: instance.nodes.map(nodeData) })),
     afterMaintenance: report.afterMaintenance,
   };
 }

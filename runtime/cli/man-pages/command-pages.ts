@@ -35,15 +35,15 @@ export function page(name: string, summary: string, lines: readonly string[], pa
 }
 
 function commandPage(name: string, command: Command): string {
-  const each = leaves(command, `systole ${command.name()}`).flatMap(([words, one]) => [
+  const each = leaves(command, `systole ${command.name()}`).flatMap(([words, leaf]) => [
     `.SS ${text(words)}`,
-    text(sentence(one.description())),
+    text(sentence(leaf.description())),
     ".PP",
-    text([words, ...one.registeredArguments.map(argumentName), "[options]"].join(" ")),
-    ...one.registeredArguments.flatMap((argument) =>
+    text([words, ...leaf.registeredArguments.map(argumentName), "[options]"].join(" ")),
+    ...leaf.registeredArguments.flatMap((argument) =>
       entry(argumentName(argument), argument.description, choices(argument)),
     ),
-    ...one.options
+    ...leaf.options
       .filter(({ hidden }) => !hidden)
       .flatMap((option) => entry(option.flags, option.description, choices(option))),
   ]);
@@ -53,6 +53,7 @@ function commandPage(name: string, command: Command): string {
   ]);
 }
 
+/** The commands that get a section, each with its full name. A group that only holds subcommands gets none. */
 function leaves(command: Command, words: string): readonly (readonly [words: string, command: Command])[] {
   const below = command.commands.flatMap((member) => leaves(member, `${words} ${member.name()}`));
   const isFamily = command.commands.length > 0 && command.registeredArguments.length + command.options.length === 0;
@@ -63,13 +64,14 @@ function argumentName(argument: Argument): string {
   return argument.required ? `<${argument.name()}>` : `[${argument.name()}]`;
 }
 
+/** The remark on the allowed values and the default of an argument or option. */
 function choices({ argChoices, defaultValue, defaultValueDescription }: Argument | Option): string {
-  const one = argChoices === undefined ? [] : [`one of ${argChoices.join(", ")}`];
+  const allowed = argChoices === undefined ? [] : [`one of ${argChoices.join(", ")}`];
   const preset =
     defaultValue === undefined || typeof defaultValue === "boolean"
       ? []
       : [`default ${defaultValueDescription ?? defaultValue}`];
-  return [...one, ...preset].join("; ");
+  return [...allowed, ...preset].join("; ");
 }
 
 function sentence(words: string): string {

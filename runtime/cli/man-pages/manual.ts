@@ -23,8 +23,8 @@ export async function manPages(): Promise<ReadonlyMap<string, string>> {
   const io = processIo();
   const program = await createProgram(io);
   // `simulate` is loaded lazily, so the program has only a stub of it.
-  const commands = program.commands.map((one) => (one.name() === "simulate" ? simulateCommand(io) : one));
-  const pages = [...commandPages(program, commands)].map(([name, own]) => [`${name}.1`, own] as const);
+  const commands = program.commands.map((command) => (command.name() === "simulate" ? simulateCommand(io) : command));
+  const pages = [...commandPages(program, commands)].map(([name, content]) => [`${name}.1`, content] as const);
   return new Map([...pages, ["systole.json.5", configurationPage()], ["systole-options.7", optionsPage()]]);
 }
 
@@ -76,5 +76,5 @@ function optionsPage(): string {
 const [, program, directory] = process.argv;
 if (program === fileURLToPath(import.meta.url) && directory !== undefined) {
   mkdirSync(directory, { recursive: true });
-  for (const [name, own] of await manPages()) writeFileSync(join(directory, name), own);
+  for (const [name, content] of await manPages()) writeFileSync(join(directory, name), content);
 }

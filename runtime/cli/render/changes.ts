@@ -15,9 +15,11 @@ export function describeChanges(
   options: RenderOptions,
 ): { readonly lines: string[]; readonly plain: string[] } {
   const described = changes.map((change) => diffLine(change, before, changes));
-  // Never truncated, because users decide by these lines.
+  // The lines are not cut to the terminal's width, because users decide by them.
   const uncut = { ...options, width: Number.POSITIVE_INFINITY };
-  const lines = described.slice(0, MAX_LINES).map((one) => line([span(diffLineText(one), TONES[one.kind])], uncut));
+  const lines = described
+    .slice(0, MAX_LINES)
+    .map((entry) => line([span(diffLineText(entry), TONES[entry.kind])], uncut));
   if (described.length > MAX_LINES) lines.push(`and ${described.length - MAX_LINES} further changes`);
   return { lines, plain: described.map(diffLineText) };
 }

@@ -15,7 +15,7 @@ import type { FoundIncident, IncidentList } from "../../client/diagnostics/incid
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { columns, displayWidth, line, type RenderOptions, span, wrap } from "./text.ts";
 
-/** Without `--full`. */
+/** Display limits, which `--full` lifts. */
 const MAX_STEPS = 25;
 const MAX_RESOURCES = 15;
 const MAX_FAULTS = 5;
@@ -87,9 +87,9 @@ export function renderIncident(
     ),
     ...section("Steps", steps, MAX_STEPS, (shown) => waterfall(incident, new Set(shown), options)),
     ...section("Resources", resources, MAX_RESOURCES, (shown) => {
-      const rows = shown.map((one) => {
-        const end = resourceOutcome(one);
-        return [span(`  ${one.id}`), span(formatResourceDowntime(one)), span(end.text, end.tone)];
+      const rows = shown.map((resource) => {
+        const end = resourceOutcome(resource);
+        return [span(`  ${resource.id}`), span(formatResourceDowntime(resource)), span(end.text, end.tone)];
       });
       return columns(rows, "  ", options);
     }),
@@ -97,6 +97,9 @@ export function renderIncident(
   ];
 }
 
+/**
+ * The priority of a step when not all are shown. Steps that are not done, or concern no resource, always come first.
+ */
 function weightOf({ outcome, resource, durationMs = 0 }: Step): number {
   return outcome !== "done" || resource === undefined ? Number.MAX_SAFE_INTEGER : durationMs;
 }

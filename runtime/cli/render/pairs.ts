@@ -20,7 +20,7 @@ export function printPairs(
   }
 }
 
-/** @throws `not-found` if the name is not set. */
+/** Prints the value of `name`. `what` names it in the error. @throws `not-found` if the name is not set. */
 export function printOne(
   io: CliIo,
   options: SessionOptions,

@@ -20,7 +20,7 @@ const TIMEOUT_FROM: Readonly<Record<OperationDetails["timeoutFrom"], string>> = 
 
 export function renderDetails(details: ResourceDetails, status: ClusterStatus, screen: RenderOptions): string[] {
   const { state, parents, tags, constraints, fenceLevels, failures, failedOperations } = details;
-  // A truncated value would be a wrong value.
+  // The lines are not cut to the terminal's width, because a truncated value would be a wrong value.
   const options = { ...screen, width: Number.POSITIVE_INFINITY };
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : ["", line([span(title, "bold")], options), ...lines];
@@ -84,11 +84,11 @@ function configurationLines(
 
 function bundleLines({ addresses, firstAddress, ports = [], storage = [], ...options }: BundleDetails): string[] {
   const section = (title: string, lines: readonly string[]): string[] =>
-    lines.length === 0 ? [] : [title, ...lines.map((one) => `  ${one}`)];
+    lines.length === 0 ? [] : [title, ...lines.map((text) => `  ${text}`)];
   const settings = Object.entries(options).map((pair) => pair.join("="));
-  const published = ports.map((one) => {
-    if (typeof one === "number") return `${one}`;
-    return "range" in one ? one.range : `${one.port}, inside ${one.inside ?? one.port}`;
+  const published = ports.map((entry) => {
+    if (typeof entry === "number") return `${entry}`;
+    return "range" in entry ? entry.range : `${entry.port}, inside ${entry.inside ?? entry.port}`;
   });
   const mounts = storage.map(({ source, target, perReplica, options: flags }) =>
     [`${source} at ${target}`, perReplica ? "a subdirectory for each replica" : [], flags ?? []].flat().join(", "),

@@ -50,8 +50,8 @@ const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", ope
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
 /**
- * Each line fits `options.width`. `isFull` adds all remote nodes, their connections, all node attributes, and the full
- * reason for a missing quorum.
+ * Renders the status as lines that fit `options.width`. `isFull` adds all remote nodes, their connections, all node
+ * attributes, and the full reason for a missing quorum.
  */
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: StyledText) => wrap(text, "  ", options, tone);
@@ -80,7 +80,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     ...section(
       "Left behind",
       options,
-      status.leftBehind.map((one) => leftBehindText(one, status.epochMs)).flatMap(warning),
+      status.leftBehind.map((entry) => leftBehindText(entry, status.epochMs)).flatMap(warning),
     ),
     ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(formatFencing).flatMap(wrapped)),
     ...section("Under way", options, renderInFlight(status, options)),
@@ -94,7 +94,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
 function failoverLines({ readiness, epochMs }: ClusterStatus): StyledText[] {
   if (readiness === undefined) return [];
 
-  // A failing failover is the verdict itself.
+  // That a failover would fail is said by the verdict already, so that problem is not listed again.
   const unconfirmed = readiness.unconfirmed?.filter(({ code }) => code !== FAILOVER_FAILS) ?? [];
   return [
     ...readinessLines(readiness),
@@ -143,11 +143,16 @@ function headline(status: ClusterStatus, options: RenderOptions): string {
   return line(parts, options);
 }
 
-/** The row of a remote node says all that the row of its connection would. */
+/**
+ * Hides the connection resources of remote nodes, since the node's own row says the same. A connection that is
+ * unmanaged or in maintenance is still shown.
+ */
 function withoutConnections(status: ClusterStatus): ClusterStatus {
   return {
     ...status,
-    resources: status.resources.filter((one) => !isConnection(one) || !one.managed || one.maintenance),
+    resources: status.resources.filter(
+      (resource) => !isConnection(resource) || !resource.managed || resource.maintenance,
+    ),
   };
 }
 

@@ -10,22 +10,22 @@ export function anonymize(
   files: readonly ArchivedFile[],
   names: { readonly cluster: string; readonly nodes: readonly string[]; readonly hosts: readonly string[] },
 ): ArchivedFile[] {
-  const others = new Map<string, string>([[names.cluster, "cluster"]]);
-  for (const [at, name] of names.hosts.entries()) others.set(name, `host${at + 1}`);
-  for (const [at, name] of names.nodes.entries()) others.set(name, `node${at + 1}`);
-  const known = [...others.keys()].sort((one, other) => other.length - one.length).map(escaped);
+  const replacements = new Map<string, string>([[names.cluster, "cluster"]]);
+  for (const [at, name] of names.hosts.entries()) replacements.set(name, `host${at + 1}`);
+  for (const [at, name] of names.nodes.entries()) replacements.set(name, `node${at + 1}`);
+  const known = [...replacements.keys()].sort((first, second) => second.length - first.length).map(escaped);
   const named = new RegExp(`(?<![A-Za-z0-9])(?:${known.join("|")})(?![A-Za-z0-9])`, "g");
 
   const addresses = new Map<string, string>();
   const addressed = (address: string): string => {
     if (isIP(address) === 0) return address;
-    const other = addresses.get(address) ?? `address${addresses.size + 1}`;
-    addresses.set(address, other);
-    return other;
+    const replacement = addresses.get(address) ?? `address${addresses.size + 1}`;
+    addresses.set(address, replacement);
+    return replacement;
   };
 
   const clean = (text: string): string =>
-    text.replace(named, (name) => others.get(name) ?? name).replace(ADDRESS, addressed);
+    text.replace(named, (name) => replacements.get(name) ?? name).replace(ADDRESS, addressed);
   // Only attribute values, because a node may be named like an XML element or attribute.
   const cleanXml = (text: string): string => withoutDigests(text.replace(/"[^"]*"/g, clean));
 
@@ -39,7 +39,10 @@ function escaped(name: string): string {
   return name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 
-/** The digests no longer match the anonymised parameters. Without them, the scheduler compares nothing. */
+/**
+ * Removes or masks the parameter digests of operations, which would not match the anonymised parameters. The scheduler
+ * then does not compare them.
+ */
 function withoutDigests(text: string): string {
   return text
     .replace(/ op-(?:secure|restart)-digest="[^"]*"/g, "")

@@ -56,7 +56,7 @@ ${missing}
 ${CONTENTS}`;
 }
 
-/** `folder` is the archive's top-level directory. */
+/** The files of the archive. `directory` is its top-level directory. */
 export function reportFiles(data: ReportData, time: ReportTime, directory: string): ArchivedFile[] {
   const { cib, takenEpochMs, status, history, events, findings, nodes } = data;
   const described = status && statusOfReport(status, [...events]);
@@ -78,8 +78,8 @@ export function reportFiles(data: ReportData, time: ReportTime, directory: strin
 
   return [
     ...Object.entries(files).map(([name, text]) => ({ path: `${directory}/${name}`, text })),
-    ...nodes.flatMap(({ node, files: own }) =>
-      own.map(({ name, text }) => ({ path: `${directory}/nodes/${node}/${name}`, text })),
+    ...nodes.flatMap(({ node, files: nodeFiles }) =>
+      nodeFiles.map(({ name, text }) => ({ path: `${directory}/nodes/${node}/${name}`, text })),
     ),
   ];
 }

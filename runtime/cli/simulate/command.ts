@@ -131,13 +131,14 @@ const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
 const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scavenge"];
 
 /**
- * More of them for Node.js 20. Later releases have other compilers, and print an error for a flag that they lack.
+ * Further flags, only for Node.js 20. Later releases have other compilers, and print an error for a flag that they
+ * lack.
  *
- * - The lower budget.
- * - No pretenuring: all of a plan dies with it, and each change of V8's guess discards the optimised code that
- *   allocates there.
- * - No inlined array methods: an inlined `map` returns another kind of array than the built-in one, which deoptimises
- *   all that reads it.
+ * - A lower interrupt budget, so that V8 optimises sooner.
+ * - No pretenuring: all objects of a plan die together, and each change of V8's guess discards the optimised code that
+ *   allocates them.
+ * - No inlined array methods: an inlined `map` returns another kind of array than the built-in `map`, which deoptimises
+ *   all code that reads it.
  * - No loop peeling: it compiles the body of each loop twice.
  */
 const NODE_20_FLAGS = [

@@ -30,9 +30,10 @@ function profiledFiles(path: string): string[] {
 }
 
 /**
- * The scheduler caches what it derives from a configuration and from a node's state, by the identity of those elements.
+ * Copies the top levels of a CIB, so that each pass does the full work. The scheduler caches what it derives from a
+ * configuration and from a node's state, by the identity of those elements.
  */
-function unseen(cib: Element): Element {
+function uncachedCopy(cib: Element): Element {
   const copy = (part: Element): Element => ({ ...part, children: part.children.map((child) => ({ ...child })) });
   return { ...cib, children: cib.children.map(copy) };
 }
@@ -40,7 +41,7 @@ function unseen(cib: Element): Element {
 /** Returns the CPU time of all passes in seconds. */
 function profileCib(cib: Element, passes: number, options: ScheduleOptions, afterPass: (plan: Schedule) => void) {
   const before = process.cpuUsage();
-  for (let pass = 0; pass < passes; pass += 1) afterPass(schedule(unseen(cib), options));
+  for (let pass = 0; pass < passes; pass += 1) afterPass(schedule(uncachedCopy(cib), options));
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000_000;
 }

@@ -31,7 +31,9 @@ export const agentCommand = commandGroup("agent", "run a resource agent or fence
     .option("--state <folder>", "the state directory; the first line of output names the default")
     .addOption(
       new Option("--event <event>", "for notify: the event").choices(
-        ["pre", "post"].flatMap((type) => ["start", "stop", "promote", "demote"].map((one) => `${type}-${one}`)),
+        ["pre", "post"].flatMap((type) =>
+          ["start", "stop", "promote", "demote"].map((operation) => `${type}-${operation}`),
+        ),
       ),
     )
     .option(

@@ -36,11 +36,13 @@ function linesOf(outcome: Outcome): Span[] {
   }
 }
 
+/** One call of the agent, as `--json` prints it. */
 interface Call {
   readonly verb: string;
   outcome?: Outcome;
   /** Only for a monitor. */
   report?: MonitorReport;
+  /** The capability calls that the agent has made during this call. */
   readonly wishes: CapabilityCall[];
   /** The number of following calls with the same result. */
   repeated?: number;
@@ -128,7 +130,7 @@ export class TracePrinter implements Trace {
     for (const text of linesOf(outcome)) this.#print([span("  "), text]);
   }
 
-  /** Returns the exit code. */
+  /** Prints the result of a preflight check, and returns the exit code. */
   endPreflight(result: PreflightResult): number {
     if (result === "ready") return this.end("preflight", { rc: 0, status: "done", reason: "" }, result);
     if ("unknown" in result) return this.end("preflight", { rc: 3, status: "done", reason: result.unknown }, "unknown");
@@ -148,7 +150,11 @@ export class TracePrinter implements Trace {
     return this.end("paths", { rc, status: "done", reason }, rc === 0 ? "complete" : "incomplete", finding);
   }
 
-  /** Returns the exit code. `meaning`: that of the code, if it is not OCF's. `members`: for `--json`. */
+  /**
+   * Prints the final result, and returns the exit code.
+   * @param meaning The text for `rc`, if `rc` is not an OCF exit code.
+   * @param members Further members of the `--json` document.
+   */
   end(verb: string, { rc, status, reason }: ExitStatus, meaning?: string, members: object = {}): number {
     if (this.#asJson) {
       const document = { verb, ...this.#heading, exitCode: rc, status, reason, calls: this.#calls, log: this.#log };
@@ -162,7 +168,7 @@ export class TracePrinter implements Trace {
     return rc;
   }
 
-  /** Flushes the current call, whatever its result will be. */
+  /** Prints the buffered lines of the current call, and stops buffering. */
   #flush(): void {
     const buffered = this.#buffered;
     if (buffered === undefined) return;

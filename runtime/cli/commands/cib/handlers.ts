@@ -60,7 +60,10 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
   });
 }
 
-/** An error may come from what ACLs hide. Without a node to ask, the file is judged alone. */
+/**
+ * Refuses a file with errors. A user whose view is limited by ACLs may have a file that is invalid only because parts
+ * are hidden, so the file is validated against the running CIB. If no node answers, it is validated alone.
+ */
 async function refuseInvalidFile(io: CliIo, options: SessionOptions, document: Element, file: string): Promise<void> {
   const problems = validateCib(document);
   if (!problems.some(({ severity }) => severity === "error")) return;
@@ -85,6 +88,8 @@ export async function diffFiles(
   const pair = async (first: Element): Promise<[Element, Element]> => {
     if (other !== undefined) return [first, withRootOf(await read(other), first)];
     const { cib } = await withClient(io, options, queryCib);
+    // The history stores no status, so a change is compared with the stored part of the running CIB. A file is shown as
+    // the change that applying it would make.
     return isNumber(file) ? [first, durableDocument(cib)] : [cib, withConfigurationOf(cib, first)];
   };
 
@@ -99,7 +104,7 @@ export async function diffFiles(
   else if (patchset.changes.length > 0) io.data(formatXml(patchsetToXml(patchset, after), INDENT));
 }
 
-/** A <configuration> that stood alone in its file says nothing of the root, so the other's root counts. */
+/** Gives `cib` the root attributes of `other` if it has none, as when its file held only a <configuration>. */
 function withRootOf(cib: Element, other: Element): Element {
   return Object.keys(cib.attributes).length === 0 ? { ...cib, attributes: other.attributes } : cib;
 }

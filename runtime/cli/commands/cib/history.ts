@@ -12,7 +12,7 @@ import { applyChange, printApplied } from "../../run-change.ts";
 import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
 import { printDryRun, renderDiff } from "./dry-run.ts";
 
-/** Whether a argument of the command line names a change of the history, not a file. */
+/** Whether an argument of the command line names a change of the history, not a file. */
 export function isNumber(argument: string): boolean {
   return /^\d{1,15}$/.test(argument);
 }

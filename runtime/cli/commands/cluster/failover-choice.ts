@@ -1,4 +1,4 @@
-// The choice of `systole cluster init`: how two nodes fail over.
+// Asks the operator of `systole cluster init` how two nodes should fail over, unless the flags have decided it.
 
 import { FAILOVER_CHOICES } from "../../../client/cluster/failover-choices.ts";
 import type { Setting } from "../../../client/cluster/settings.ts";
@@ -18,7 +18,7 @@ export function hasChosen({ twoNode, arbiter, unfenced }: ChoiceFlags, settings:
   );
 }
 
-/** The flags with the choice. Only an operator at a terminal who has not made one is asked. */
+/** Returns the flags with the answer added. Only an operator at a terminal who has not chosen yet is asked. */
 export async function withChoice<Flags extends ChoiceFlags>(
   io: CliIo,
   flags: Flags,

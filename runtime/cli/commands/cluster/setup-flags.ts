@@ -20,7 +20,7 @@ export interface ClusterFlags {
   readonly arbiterFingerprint?: string;
 }
 
-/** The commands write these themselves. */
+/** Keys that `--set` may not give, because the commands write them. */
 const RESERVED: readonly (keyof ConfigFile)[] = ["cluster", "node", "nodes", "keyFile"];
 
 function schemaAt(path: readonly string[], file: TSchema): TSchema {
@@ -39,6 +39,7 @@ function schemaAt(path: readonly string[], file: TSchema): TSchema {
   return schema;
 }
 
+/** Validates the value of a dotted key against the schema. `source` names the flag, for the error message. */
 function checked(key: string, value: unknown, source: string, file: TSchema = configSchema): Setting {
   const path = key.split(".");
   const [isValid, [first]] = Compile(schemaAt(path, file)).Errors(value);

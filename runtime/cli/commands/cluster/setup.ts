@@ -81,6 +81,7 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
 
   const { config, notes } = found ? { ...found, notes: [] } : await joinCluster(token, machine);
   if (!options.start) return printWritten(io, options, config, notes);
+
   const launched = await launchNode(config, launchOptions(io));
   const { cib } = await withClient(io, config, queryCib);
   const { cluster, file, self } = config;
@@ -93,7 +94,10 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
   printResult(io, options, { changed: true, cluster, node: self.name, file, nodes: launched.members }, text, lines);
 }
 
-/** Does not start the node: it may have been stopped for repairs, or removed from its cluster. */
+/**
+ * Reports, for `--if-missing`, that the node exists already. Does not start the node: it may have been stopped for
+ * repairs, or removed from its cluster.
+ */
 async function confirmNode(io: CliIo, flags: InitFlags, found: { config: NodeConfig; summary: string }): Promise<void> {
   const { config, summary } = found;
   const { cluster, self, file } = config;
@@ -120,7 +124,7 @@ function launchOptions(io: CliIo): LaunchOptions {
   return { command: ownCommand(), who: callerOf(io) };
 }
 
-/** How to run this program again. */
+/** The command line that runs this program again. */
 export function ownCommand(): Command {
   return [process.execPath, ...process.execArgv, process.argv[1] ?? ""];
 }
@@ -138,6 +142,7 @@ interface JoinedNode extends Pick<NodeConfig, "quorum"> {
   readonly self: { readonly name: string };
 }
 
+/** Advice after a join: what the cluster still lacks to fail over between two nodes. */
 export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
   // The new node may not have its vote yet.
   const quorum = { ...(quorumRequestOf(cib)?.wanted ?? config.quorum), nodes: config.quorum.nodes };
@@ -155,6 +160,7 @@ export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
   return ["Failover between two nodes needs a fence device: systole fence-device create"];
 }
 
+/** Returns the token of a join, from the argument, standard input or a file. `invite` is the command that makes one. */
 export async function tokenText(
   io: CliIo,
   argument: string | undefined,

@@ -20,7 +20,9 @@ import { type ChangeOptions, withClient } from "../../session.ts";
 
 const MAX_NAMES = 8;
 const TONES = { fault: "bad", difference: "warn", accepted: "dim" } as const;
+/** Codes of differences for which the output suggests neither --accept nor --ignore. */
 const HAS_NO_FLAG: readonly string[] = ["damaged", "user", "group", "image", "device"];
+/** For each severity: the text before the suggested command, and that command's flag. */
 const REMEDIES = [
   ["fault", "Repair each fault. If a node does not need the file", "--ignore"],
   ["difference", "If a difference is intended", "--accept"],
@@ -55,18 +57,22 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
     const first = all.find((found) => found.severity === severity && !HAS_NO_FLAG.includes(found.code));
     return first ? `${condition}: ${commandLine("compare", first.resource, flag, first.path)}` : [];
   });
+
   const damaged = all.find(({ code }) => code === "damaged");
   if (damaged !== undefined) {
     const command = commandLine("resource", "reinit", damaged.resource, "--node", damaged.node);
     remedies.unshift(`Correct a wrong owner or mode. For other damage, copy the replica again: ${command}`);
   }
+
   for (const [code, remedy] of Object.entries(REPAIRS))
     if (all.some((found) => found.code === code && found.severity === "fault")) remedies.unshift(remedy);
+
   const lacking = all.find(({ code, severity }) => code === "missing" && severity === "fault");
   if (lacking !== undefined) {
     const command = commandLine("compare", lacking.resource, "--ignore", "DIRECTORY");
     remedies.push(`For a cache or uploads that need not fail over: ${command}`);
   }
+
   const skipped = `Not compared (no files, not running, or no standby online): ${abridged(notCompared, MAX_NAMES)}.`;
 
   return [

@@ -1,4 +1,5 @@
-// Runs the conformance kit in a child process, so that a plugin that blocks can be terminated, and prints the reports.
+// Implements `systole conform` without --real. The conformance checks of the SDK (the "kit") run in a child process, so
+// that a plugin that blocks can be terminated.
 
 import { fork } from "node:child_process";
 import { statSync } from "node:fs";
@@ -41,8 +42,10 @@ export async function conform(
     const text = `Plugin ${file} asks for full trust, so the kit cannot keep it from running real commands. It was not checked. With --full-trust it runs here with your rights.`;
     throw new SystoleError("plugin-trust", text);
   }
+
   const result = await runKit(path);
   if ("problem" in result) throw new SystoleError("plugin-invalid", result.problem);
+
   const isGood = result.reports.every(({ verdicts }) => verdicts.every(({ is }) => is !== "broken"));
   if (json) io.out(`${JSON.stringify({ ok: isGood, reports: result.reports })}\n`);
   else {
@@ -61,7 +64,7 @@ async function entryOf(path: string): Promise<string> {
   return join(folder, entry);
 }
 
-/** Loads the plugin the way its tests would. */
+/** Runs the checks in a child process, which loads the plugin the way its tests would. */
 async function runKit(path: string): Promise<KitResult> {
   const program = releaseFile("sdk/testing/conformance/program.ts", "conform.mjs");
   const home = pathToFileURL(releaseFile("package.json", "../package.json")).href;
@@ -71,6 +74,7 @@ async function runKit(path: string): Promise<KitResult> {
     execArgv: ["--import", loader, "--test-only"],
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
+
   let stderr = "";
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {
     stderr += text;
@@ -80,6 +84,7 @@ async function runKit(path: string): Promise<KitResult> {
     result = message;
   });
   await new Promise((done) => child.once("close", done));
+
   if (Value.Check(KitResult, result)) return result;
   const blocked = watchdogVerdict(stderr);
   if (blocked !== undefined) return { reports: [{ plugin: path, verdicts: [blocked] }] };

@@ -17,7 +17,9 @@ import { parseParameters } from "../../pairs.ts";
 export interface RealFlags extends TrustFlags {
   readonly json?: true;
   readonly params?: readonly string[];
-  /** True: with the same parameters. */
+  /**
+   * The parameters in which a second instance differs. True if the flag has no value: both have the same parameters.
+   */
   readonly sibling?: readonly string[] | true;
   readonly setup?: string;
   readonly rule?: string[];
@@ -32,7 +34,7 @@ function checkRuleNames(names: readonly string[]): void {
   throw new SystoleError("usage", `--real has no rule ${unknown}.${hint}`);
 }
 
-/** None for a bundled agent. */
+/** The directory of a local plugin, as a list. Empty for a bundled agent. */
 function pluginDirectories(spec: string): string[] {
   const facts = statSync(spec, { throwIfNoEntry: false });
   if (facts === undefined) return [];

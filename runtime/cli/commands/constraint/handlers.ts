@@ -33,8 +33,8 @@ export async function deleteConstraint(io: CliIo, options: ChangeOptions, words:
 }
 
 /**
- * A sentence may come as one argument or as many. The shell has removed the quotes around a value with spaces, so it
- * gets them back.
+ * Joins the arguments into the sentence of a constraint, which may come as one argument or as many. Restores the quotes
+ * that the shell has removed from a value that is empty or has spaces.
  */
 function sentenceOf(words: readonly string[]): string {
   const isValue = (word: string, at: number): boolean => /^$|\s/.test(word) && precedesValue(words[at - 1] ?? "");

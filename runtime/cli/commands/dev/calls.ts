@@ -21,7 +21,7 @@ export async function showCalls(
   plugin: { readonly kind: string; readonly name: string },
   resource?: string,
 ): Promise<void> {
-  const kind = SANDBOXED_KINDS.find((one) => one === plugin.kind);
+  const kind = SANDBOXED_KINDS.find((sandboxed) => sandboxed === plugin.kind);
   if (kind === undefined) return;
   try {
     for (let after: number | undefined; ; ) {
@@ -35,6 +35,7 @@ export async function showCalls(
   }
 }
 
+/** Formats one call. Its `deeds` are its capability calls, and `more` counts those that were left out. */
 function formatCall(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds, more, log = [] }: Call): string {
   const time = (ms: number): Span => span(`${ms.toFixed(0)} ms  `.padStart(TIME_COLUMNS), "dim");
   const indent = span(" ".repeat(TIME_COLUMNS));

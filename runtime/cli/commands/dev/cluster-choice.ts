@@ -1,5 +1,5 @@
-// Chooses the cluster of `systole dev`: that of a node, or a throwaway one. A throwaway cluster never stands in for a
-// node that is stopped or forbidden.
+// Chooses the cluster of `systole dev`: the cluster of an existing node, or a temporary ("throwaway") cluster of one
+// node. If the machine has a node that is stopped or denies access, the command fails instead of falling back.
 
 import { lstatSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { socketPath } from "../../session.ts";
 import { type DevFlags, develop } from "./handlers.ts";
 import { withThrowawayCluster } from "./throwaway.ts";
 
-/** What cannot be looked at may exist. */
+/** False only if the path certainly does not exist. A path that cannot be examined counts as existing. */
 function mayExist(path: string): boolean {
   try {
     lstatSync(path);

@@ -24,7 +24,7 @@ import { withApproval } from "../plugin/install.ts";
 import { showCalls } from "./calls.ts";
 import { ProjectWatcher } from "./watch.ts";
 
-/** After this, the command stops waiting; the result is still printed when it arrives. */
+/** How long the command waits for a new version to run. A later result is still printed when it arrives. */
 const TAKEOVER_WAIT_MS = 5_000;
 
 const UNCHANGED = "The plugin has not changed.";
@@ -110,7 +110,10 @@ async function install(
   return { kind, name };
 }
 
-/** A plugin with full trust is not in the CIB. The node reads the files itself, if its configuration names them. */
+/**
+ * Has the local node reload a plugin with full trust. Such a plugin is not in the CIB: the node reads the files itself,
+ * if its configuration names them.
+ */
 async function reload(io: CliIo, session: Session, spec: string): Promise<Plugin> {
   const plugin = await session.call("plugin-reload", { path: resolve(spec) }, { timeoutMs: OFFER_TIMEOUT_MS });
   io.out(`${session.hello.node} runs the current version of ${plugin.name}.\n`);
@@ -125,6 +128,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const note = await checkOlderNodes(session, offer.plugin, options);
   if (note !== undefined) io.err(`\n${note}\n`);
   for (const warning of offer.plugin.warnings ?? []) io.err(`Warning: ${warning}\n`);
+
   const known = findLocked((await queryCib(session)).cib, name, kind);
   const version = { ...versionOf(signed, offer), unproven: true as const, grants: permissions };
   const changed = await commit(session, applyOptions(io, options), (cib) => {
@@ -132,6 +136,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
     return withPluginRecords(cib, edits(cib, kind, name, version), offer.plugin);
   });
   if (!changed.changed) return undefined;
+
   const before = "refused" in known ? permissions : known.current.permissions;
   const differences = permissionChanges(before, permissions).filter(({ change: what }) => what !== "kept");
   const list = differences.map(
@@ -194,6 +199,7 @@ class VersionEvents {
   plugin = "";
   readonly #io: CliIo;
   readonly #featureLevel: number | undefined;
+  /** The buffered events. Undefined while events are printed at once. */
   #held: string[] | undefined;
   /** When the last deployment started. */
   #startMs = 0;

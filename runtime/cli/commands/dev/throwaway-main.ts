@@ -1,6 +1,6 @@
-// The process that keeps the throwaway cluster of `systole dev`: one node in a temporary directory. When its channel to
-// the command closes, however the command has ended, it stops the resources and the node, and removes the directory.
-// Its exit code says whether that went cleanly.
+// The helper process that runs the throwaway cluster of `systole dev`: one node in a temporary directory. When its
+// channel to the command closes, however the command has ended, it stops the resources and the node, and removes the
+// directory. Its exit code says whether that went cleanly.
 
 import { connectApi } from "../../../client/connection.ts";
 import { setProperty } from "../../../client/options.ts";
@@ -26,7 +26,7 @@ function report(startup: Startup): void {
   process.send?.(startup, () => undefined);
 }
 
-/** One node has nobody to fence, and would start nothing without a device. */
+/** With fencing enabled, a cluster without a fence device starts nothing. A single node has no other node to fence. */
 async function disableFencing({ socketPath }: DemoNode): Promise<void> {
   const connection = await connectApi(socketPath);
   try {

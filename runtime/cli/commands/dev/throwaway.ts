@@ -1,4 +1,5 @@
-// Starts and ends the throwaway cluster of `systole dev`, which throwaway-main.ts keeps.
+// Starts and ends the temporary ("throwaway") cluster of `systole dev`. The cluster runs under a helper process,
+// throwaway-main.ts.
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -6,12 +7,12 @@ import { SystoleError } from "../../../os/errors.ts";
 import { releaseFile } from "../../../plugin-host/release.ts";
 import type { CliIo } from "../../io.ts";
 
-/** The one message of throwaway-main.ts. */
+/** The only message that throwaway-main.ts sends: the node's socket, or why the node did not start. */
 export type Startup = { readonly socket: string } | { readonly problem: string };
 
 /** Resolves when `work` has ended and nothing of the cluster is left. */
 export async function withThrowawayCluster(io: CliIo, work: (socket: string) => Promise<void>): Promise<void> {
-  // In a session of its own, so that it outlives a closed terminal long enough to clean up.
+  // The helper runs in its own session, so that it outlives a closed terminal long enough to clean up.
   const keeper = fork(releaseFile("dist/dev-cluster.mjs", "dev-cluster.mjs"), {
     detached: true,
     execArgv: [],

@@ -9,7 +9,7 @@ import { systemCode } from "../../../os/errors.ts";
 /** Editors write a file in several steps; writes within this time count as one change. */
 const DEBOUNCE_MS = 30;
 const IGNORED_NAME = /^(node_modules|\.git)$|~$|\.sw.$/;
-/** A subdirectory that has just been removed, or that the bundler could not read either. */
+/** Errors for which a subdirectory is skipped: it has just been removed, or the bundler could not read it either. */
 const IGNORED_ERRORS = ["ENOENT", "ENOTDIR", "EACCES"];
 
 export class ProjectWatcher {
@@ -26,7 +26,7 @@ export class ProjectWatcher {
     this.#watch(root);
   }
 
-  /** Waits for a change. False after `stop`. */
+  /** Waits for a change, and returns true. Returns false once the watcher is stopped or closed. */
   async next(): Promise<boolean> {
     if (!this.#hasChanged && !this.#stop.aborted) {
       await new Promise<void>((resolve) => {

@@ -16,7 +16,7 @@ export interface DoctorOptions extends SessionOptions {
   readonly devices: boolean;
 }
 
-/** The members of `--json` that have the advice as texts, in the order in which it is printed. */
+/** The members of `--json` that list the advice as texts, in the order in which the advice is printed. */
 const LISTS = ["mistakes", "fencingRisks", "deprecations", "unused"] as const;
 
 export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void> {
@@ -33,6 +33,7 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
   if (!ok) throw refused("findings", "");
 }
 
+/** Groups the texts of the advice by their member of `--json`. Advice is a problem of level 0 that is not benign. */
 function adviceLists(problems: readonly Problem[]): [list: string, texts: string[]][] {
   const advice = problems.filter(({ level, isBenign }) => level === 0 && !isBenign);
   const byList = groupBy(advice, (found) => rulesOf(found).list ?? "mistakes");
@@ -49,7 +50,7 @@ function reportLines({ problems, findings, readiness }: Checkup): string[] {
   const allClear =
     expected.length + advice.length + caveats.length === 0 ? "No problems found." : "No fault was found.";
 
-  // The differences of files can be many, so they are abridged.
+  // Differing files can be many, so they are left out here and printed abridged, by `differenceTexts`.
   const notes = problems.filter(({ level, isBenign, code }) => level === 0 && isBenign && code !== "files-differ");
   return [
     ...(findings.length === 0 ? [allClear] : findings.flatMap(findingLines)),

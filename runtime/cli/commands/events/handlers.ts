@@ -39,6 +39,7 @@ export function timeOf({ since, until }: Pick<EventOptions, "since" | "until">):
 
 /** Parses a date, or a duration before now. */
 function parseTime(text: string, nowEpochMs: number): number {
+  // A number of up to four digits is not read as a duration.
   const ago = /^\d{1,4}$/.test(text) ? undefined : parseMilliseconds(text);
   if (ago !== undefined) return Math.max(0, nowEpochMs - ago);
   const moment = parseInstant(text, localZone);

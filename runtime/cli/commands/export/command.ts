@@ -3,7 +3,7 @@
 import { Option } from "commander";
 import { commandGroup, verb } from "../../options.ts";
 
-/** The manual pages are made on another machine, so they describe the default instead of showing it. */
+/** The help describes the default instead of showing the path, because the man pages are built on another machine. */
 const nodeOption = (): Option =>
   new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
 

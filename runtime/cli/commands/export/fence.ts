@@ -29,18 +29,21 @@ export async function exportFence(
   const bundle = Buffer.from(bytes).toString("base64");
   const { manifest } = await loadDevice(device, bundle).catch(throwAsInvalid);
   const name = agentName(options.as, manifest);
+
   const about = `// ${name}: the fence device ${manifest.name} of Systole ${releaseVersion()}, ${digestOf(bytes)}. To change it, export it again.`;
   const exported: Parameters<typeof runAgent>[0] = { name, version: releaseVersion(), device: bundle };
   const script = await standaloneScript("fence-agent", exported);
   const file = writeProgram(directory, name, [about, script], options);
+
   if (options.json) io.out(`${JSON.stringify({ ok: true, file, device: manifest.name })}\n`);
   else {
-    const whose = options.as === undefined || faceOf(name) !== undefined ? "" : ` of the device ${manifest.name}`;
+    const whose = options.as === undefined || adapterNamed(name) !== undefined ? "" : ` of the device ${manifest.name}`;
     io.out(`${file} is a fence agent. Its options${whose}: ${file} --help\n`);
   }
 }
 
-const faceOf = (name: string) => ADAPTERS.find(({ names }) => names.includes(name));
+/** The adapter for a known fence agent of this name, whose options the exported program then takes. */
+const adapterNamed = (name: string) => ADAPTERS.find(({ names }) => names.includes(name));
 
 function agentName(wanted: string | undefined, manifest: Manifest): string {
   const needs = NODE_ONLY_PERMISSIONS.find((kind) => manifest.permissions[kind] !== undefined);
@@ -49,17 +52,19 @@ function agentName(wanted: string | undefined, manifest: Manifest): string {
       "request-invalid",
       `The device ${manifest.name} needs a node of Systole (permission ${needs}), so it cannot be a fence agent.`,
     );
+
   const name = wanted ?? genericAdapter(manifest).names[0] ?? "";
   if (!NAME.test(name))
     throw new SystoleError(
       "request-invalid",
       `Pacemaker finds fence agents by names such as fence_${manifest.name.replaceAll("-", "_")}, not ${name}.`,
     );
-  const face = faceOf(name);
-  if (face !== undefined && face.device !== manifest.name)
+
+  const adapter = adapterNamed(name);
+  if (adapter !== undefined && adapter.device !== manifest.name)
     throw new SystoleError(
       "request-invalid",
-      `The device ${manifest.name} cannot take the options of ${name}. The device ${face.device} can.`,
+      `The device ${manifest.name} cannot take the options of ${name}. The device ${adapter.device} can.`,
     );
   return name;
 }

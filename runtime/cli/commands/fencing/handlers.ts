@@ -27,7 +27,7 @@ export async function runFence(io: CliIo, options: FenceFlags, name: string): Pr
     if (!yes) await askForName(io, "the node's name", node, `${node} ${effect}.`, `${node} was not fenced`);
     return true;
   };
-  // The prompt for the name takes the place of a countdown.
+  // The operator confirms by typing the node's name, so dangers are only printed, without the usual countdown.
   const onDanger = (dangers: readonly string[]): void => printDangers(io, dangers);
   const summary = await withClient(io, options, (session) =>
     fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode, onDanger })),
@@ -54,7 +54,7 @@ export async function showFencing(io: CliIo, options: SessionOptions): Promise<v
   if (!rated.ready) throw refused("not-ready", options.json ? "" : text);
 }
 
-/** The checks are slow to load, and `fence` must be quick. */
+/** The report for `--json`. The checks are imported here because they are slow to load, and `fence` must be quick. */
 async function reportOf({ board, report, ratings }: RatedFencing) {
   const { fencingProblems } = await import("../../../advice/checks/all.ts");
   return { ...board, problems: fencingProblems(report, ratings) };

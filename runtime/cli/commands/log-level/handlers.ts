@@ -28,7 +28,7 @@ export async function runGet(io: CliIo, flags: LogLevelFlags): Promise<void> {
   print(io, flags, nodes, true);
 }
 
-/** An undefined level resets it. An offline member is a failure only if it was named. */
+/** Sets the log level, or resets it if `level` is undefined. An offline member is a failure only if it was named. */
 export async function runSet(io: CliIo, flags: LogLevelFlags, level: LogLevel | undefined): Promise<void> {
   const { node, lifetime } = flags;
   const lifetimeMs = lifetime === undefined ? 1 : Math.ceil(readValidity(lifetime));
@@ -43,7 +43,11 @@ export async function runSet(io: CliIo, flags: LogLevelFlags, level: LogLevel | 
 }
 
 function print(io: CliIo, { json }: LogLevelFlags, nodes: readonly NodeLevel[], ok: boolean): void {
-  io.out(json ? `${JSON.stringify({ ok, nodes })}\n` : asLines(nodes.map((one) => `${one.node}: ${levelText(one)}`)));
+  io.out(
+    json
+      ? `${JSON.stringify({ ok, nodes })}\n`
+      : asLines(nodes.map((member) => `${member.node}: ${levelText(member)}`)),
+  );
 }
 
 function levelText({ state, levels }: NodeLevel): string {

@@ -84,7 +84,10 @@ export async function runAdd(io: CliIo, options: AddFlags, name: string): Promis
   printResult(io, options, { changed: true, ...done }, next, absentLines(done.absent));
 }
 
-/** A word after an address starts the next node, unless it looks like an address or is the last. */
+/**
+ * Parses `NODE ADDRESS... [NODE ADDRESS...]`. A word after an address starts the next node, unless it looks like an
+ * address or is the last word.
+ */
 function readAddressChanges(node: string, words: readonly string[]) {
   const links: ReturnType<typeof readAddress>[] = [];
   const changes = [{ name: node, links }];
@@ -125,7 +128,7 @@ export async function runAddress(
   }
 
   const done = await withClient(io, options, async (session) => {
-    // Before the change, so that a failed query cannot hide its success.
+    // Query before the change, so that a failed query cannot hide that the change has succeeded.
     const successors = successorsOf(await listMembers(session), changes);
     const references = referencesToAddresses((await queryCib(session)).cib, successors);
     return { ...(await changeAddresses(session, changes)), references };
@@ -145,10 +148,11 @@ export async function runAddress(
     options,
     done,
     [...lines, ...(left.length === 0 ? [] : [heading, ...left])].join("\n"),
-    absentLines(done.absent.filter((one) => !done.awaited.includes(one))),
+    absentLines(done.absent.filter((absentNode) => !done.awaited.includes(absentNode))),
   );
 }
 
+/** Parses a positive duration, and returns it in milliseconds. */
 export function readValidity(written: string): number {
   const forMs = parseMilliseconds(written);
   if (forMs !== undefined && forMs > 0) return forMs;
@@ -177,7 +181,7 @@ export async function runReplace(io: CliIo, options: ReplaceFlags, node: string)
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {
   const done = await withClient(io, options, async (session) => {
-    // Before the removal, so that a failed query cannot hide its success.
+    // Query before the removal, so that a failed query cannot hide that the removal has succeeded.
     const references = referencesToNode((await queryCib(session)).cib, node);
     return { ...(await removeMember(session, node)), references };
   });

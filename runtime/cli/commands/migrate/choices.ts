@@ -1,4 +1,4 @@
-// Turns the options of a migration into its choices.
+// Turns the command-line flags of `systole migrate` into the `Choices` that the conversion takes.
 
 import { usage } from "../../../client/errors.ts";
 import { given } from "../../../kernel/objects.ts";

@@ -21,7 +21,10 @@ function handoverOptions(command: Command): Command {
     .addOption(new Option("--follow").hideHelp());
 }
 
-/** A command takes the options that it knows, even those that follow the name of a subcommand. */
+/**
+ * Refuses options of `migrate` that its subcommand lacks. Commander gives the parent every option that the parent
+ * knows, even after the name of a subcommand, so such an option would be ignored silently.
+ */
 function refuseParentOptions(parent: Command, child: Command): void {
   const typed = parent.options.filter((option) => parent.getOptionValueSource(option.attributeName()) === "cli");
   for (const option of typed) {

@@ -1,5 +1,6 @@
 // Implements `systole migrate` and `systole migrate back`: begins or resumes the handover, and reports how it has
-// ended.
+// ended. The command runs on every node; by default, the first starts the others over SSH. A journal on each node
+// records the progress, so that an interrupted handover can be resumed.
 
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -40,15 +41,16 @@ export interface MigrateFlags extends ChoiceFlags {
   readonly follow?: true;
 }
 
-/** An operator may have to walk to the other nodes. */
+/** How long to wait for the other nodes. An operator may have to walk there to run the command. */
 const WAIT_TIMEOUT_MS = 15 * 60_000;
 const POLL_INTERVAL_MS = 500;
-/** Shorter waits are not worth a line. */
+/** Shorter waits are not reported. */
 const QUIET_WAIT_MS = 10_000;
+/** After this time, the command says that the handover takes longer than expected. */
 const LONG_RUN_MS = 90_000;
-/** The command that an interrupted run has started here takes a moment to end. */
+/** How long to wait for the lock. A command that an interrupted run has started on this node takes a moment to end. */
 const LOCK_TIMEOUT_MS = 5_000;
-/** An abstract socket, which the kernel frees when the process ends. */
+/** The lock is an abstract socket, which the kernel frees when the process ends. */
 const LOCK = "\0systole-migrate";
 
 const MEANWHILE = "They keep running, but do not fail over until the end.";
@@ -126,7 +128,10 @@ function lostOf({ without }: MigrateFlags): string[] {
   return [...new Set(without?.split(","))].sort();
 }
 
-/** Not kept in the journal: a node that was off at one run may be on at the next. */
+/**
+ * Has the operator confirm that the nodes of `--without` are off, and returns them. The answer is not kept in the
+ * journal: a node that was off at one run may be on at the next.
+ */
 async function confirmLost(io: CliIo, flags: MigrateFlags, local: LocalNode, journal: Journal): Promise<string[]> {
   const lost = lostOf(flags);
   if (lost.length === 0) return lost;
@@ -141,11 +146,11 @@ async function confirmLost(io: CliIo, flags: MigrateFlags, local: LocalNode, jou
   return lost;
 }
 
-/** Makes this the only handover on the machine. */
+/** Requires root, and takes the lock that makes this the only handover on the machine. */
 async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
   if (process.getuid?.() !== 0)
     throw new SystoleError("socket-permission", "A migration needs root. Nothing was changed.");
-  // An interruption is safe at any point.
+  // A command that another node has started exits when the connection closes. An interruption is safe at any point.
   const abandon = (): void => {
     io.err("systole: The connection to the node that has started this command is closed.\n");
     io.exit(EXIT.failed);
@@ -197,10 +202,11 @@ async function run(
   const others = survivors(journal, managers.lost).filter((node) => node !== journal.node);
   if (flags.ssh !== false && !flags.follow) for (const node of others) peers.start(flags.ssh, node, command, report);
 
-  // The node that has started the others concludes for them.
+  // With --follow, the node that has started this command concludes the handover.
   if (flags.follow) return void (await handOver(host, journal));
 
-  // A step that waits for a manager to settle does not know which node it waits for.
+  // A step that waits for a cluster manager to settle cannot name the node that it waits for, so a timer gives the
+  // hint.
   const reminder = setTimeout(() => report(`This is taking longer than expected. ${WITHOUT}`), LONG_RUN_MS);
   const finish = async (): Promise<Outcome> => {
     const last = await handOver(host, journal);
@@ -208,7 +214,7 @@ async function run(
     return conclude(host, last);
   };
   const outcome = await finish()
-    .catch((error: unknown) => Promise.reject(withWayOn(error, isForward)))
+    .catch((error: unknown) => Promise.reject(withNextSteps(error, isForward)))
     .finally(() => {
       clearTimeout(reminder);
       peers.close();
@@ -245,7 +251,7 @@ async function awaitNodes(
 }
 
 /** Adds what the operator can do after a step has failed. */
-function withWayOn(error: unknown, isForward: boolean): unknown {
+function withNextSteps(error: unknown, isForward: boolean): unknown {
   if (!(error instanceof SystoleError) && systemCode(error) === "") return error;
   const known = error instanceof SystoleError ? error : refused("migration-step", errorText(error));
 

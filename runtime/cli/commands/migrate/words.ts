@@ -1,9 +1,10 @@
-// Turns the choices of a migration into words and back, for the journal and for the other nodes.
+// Converts the flags of a migration to command-line arguments ("words") and back. The journal stores the arguments, and
+// the command on the other nodes is started with them.
 
 import { Command } from "commander";
 import { type ChoiceFlags, choiceOptions } from "./choice-options.ts";
 
-/** Without `--node`, which differs between the nodes. The survey has it. */
+/** The arguments for these flags. `--node` is left out, because it differs between the nodes. */
 export function wordsOf(flags: ChoiceFlags): string[] {
   const values = new Map<string, unknown>(Object.entries({ ...flags, node: undefined }));
   return choiceOptions(new Command()).options.flatMap((option) => {

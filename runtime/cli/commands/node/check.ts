@@ -16,12 +16,15 @@ import type { CliIo } from "../../io.ts";
 /** The process exits this long after its output at the latest. */
 const LINGER_MS = 1_000;
 
-/** A library of a trusted transport may have started a timer or a thread when it was imported. */
+/** Makes the process exit soon, even if a library of a trusted transport has started a timer or a thread on import. */
 export function exitDespitePlugins(io: CliIo): void {
   setTimeout(() => io.exit(Number(process.exitCode ?? 0)), LINGER_MS).unref();
 }
 
-/** Fencing and the unfenced mode are in the stored CIB, which a new node lacks and another user may not read. */
+/**
+ * Warns if two nodes could not fail over. That depends on fencing and the unfenced mode, which are set in the stored
+ * CIB. If the node is new, or this user may not read its store, the defaults are assumed.
+ */
 async function twoNodeWarnings(config: NodeConfig): Promise<string[]> {
   const stored = await recover(join(config.stateDirectory, STORE_DIRECTORY), realFiles).catch((error: unknown) => {
     if (!(error instanceof SystoleError)) throw error;

@@ -48,12 +48,15 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
       announced,
       settled,
     } = await withVetoHint(flags, stopNode(session, options));
+
     const keeps = `${kept.join(", ")} ${plural(kept.length, "keeps", "keep")} running, unmanaged`;
     const waits = `${formatWaiting(locked, node)}, stopped (shutdown-lock)`;
     const staying = [...(kept.length === 0 ? [] : [keeps]), ...(locked.length === 0 ? [] : [waits])];
     const stopping = `${[`${node} is stopping`, ...staying].join("; ")}.`;
+
     if (!flags.wait && !(await announced())) io.err(`Warning: the cluster has not recorded the stop of ${node} yet.\n`);
     if (!flags.wait) return printResult(io, flags, { node, stopped: false }, stopping);
+
     const managed = isInMaintenance ? "in maintenance, no service stops or moves" : "its resources move away first";
     const first = keepServices || isWaiting ? "its services keep running" : managed;
     if (!flags.json) io.err(`${keepServices || staying.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);

@@ -66,8 +66,11 @@ export async function listOptions(
   const found = await withClient(io, options, (session) => library.describeOptions(session, of, name));
   if (options.json) return io.out(`${JSON.stringify(found)}\n`);
   const render = renderOptions(io);
-  const lines = found.flatMap(({ name: own, value, default: without, allowed, text }) => [
-    line([span(own, "bold"), span(value === null ? ` = ${without ?? "(not set)"}` : ` = ${value} (set)`)], render),
+  const lines = found.flatMap(({ name: optionName, value, default: without, allowed, text }) => [
+    line(
+      [span(optionName, "bold"), span(value === null ? ` = ${without ?? "(not set)"}` : ` = ${value} (set)`)],
+      render,
+    ),
     ...wrap(text, "  ", render),
     ...wrap(`It can be ${allowed}.`, "  ", render, "dim"),
   ]);

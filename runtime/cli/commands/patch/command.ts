@@ -1,4 +1,5 @@
-// Defines `systole patch`, which runs a command on this node while the cluster does without it.
+// Defines `systole patch`, which drains this node and runs a command there, such as a system update. The nodes take
+// turns, so that only one is out of service at a time.
 
 import { nodeVerb } from "../../options.ts";
 

@@ -1,4 +1,4 @@
-// The handler of `systole patch`.
+// Implements `systole patch`. Only one node is patched at a time: the node that has the "turn".
 
 import { usage } from "../../../client/errors.ts";
 import type { LinkOptions } from "../../../client/patch/link.ts";
@@ -23,7 +23,7 @@ interface PatchFlags extends SessionOptions {
   readonly finish?: true;
 }
 
-/** From the stop of a timer's unit, and from a lost SSH connection. They count as Ctrl-C. */
+/** Signals that count as Ctrl-C. They come from the stop of a timer's unit, and from a lost SSH connection. */
 const END_SIGNALS = ["SIGTERM", "SIGHUP"] as const;
 
 export async function patch(io: CliIo, flags: PatchFlags, command: readonly string[]): Promise<void> {
@@ -55,7 +55,7 @@ async function runInTurn(
 
   const ended = new AbortController();
   const end = (): void => ended.abort();
-  // Not once: timeout(1) signals the process, and then its group.
+  // The handlers stay after the first signal: timeout(1) signals the process, and then its group.
   for (const name of END_SIGNALS) process.on(name, end);
   io.interrupted().addEventListener("abort", end);
 

@@ -10,7 +10,7 @@ const FINISH_UNIT = "systole-patch.service";
 /** Longer than systemctl's own timeout for the bus. */
 const SYSTEMCTL_TIMEOUT_MS = 60_000;
 
-/** A typo must not drain a node and halt the others. */
+/** Checks beforehand that the program can be run. A typo must not drain a node and halt the patching of the others. */
 export async function requireProgram({ env }: CliIo, program: string): Promise<void> {
   await checkStart({ program, directory: ".", path: env["PATH"] }).catch((error: unknown) => {
     throw usage(`The program "${program}" cannot be run: ${errorText(error)}. For a line of shell, use: sh -c 'LINE'.`);
@@ -18,8 +18,8 @@ export async function requireProgram({ env }: CliIo, program: string): Promise<v
 }
 
 /**
- * Never kills the command, because a package manager would leave its work half done. The error is replicated, so it
- * does not quote the command.
+ * Runs the operator's command. It is never killed, because a package manager would leave its work half done. The error
+ * does not quote the command, because its text is replicated to all nodes.
  */
 export function runCommand(
   { env }: CliIo,

@@ -43,7 +43,7 @@ export async function runPack(io: CliIo, options: PackFlags, project: string): P
     `${file} has the ${kind} ${name} ${version}${libraries.length === 0 ? "" : `, with ${libraries.join(", ")}`}.`,
     `Its digest is ${sha512}${key === undefined ? "" : `, signed by ${key.fingerprint}`}`,
   ].join("\n");
-  // Scripts read the standard output of `npm pack`.
+  // With --prepare, this command runs inside `npm pack`, whose standard output is read by scripts.
   if (options.prepare && !options.json) io.err(`${text}\n`);
   else printResult(io, options, data, text);
 }

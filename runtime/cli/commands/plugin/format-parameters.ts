@@ -5,7 +5,7 @@ import { oneLine } from "../../../model/one-line.ts";
 import { abridged } from "../../../model/values/wording.ts";
 import { columns, type RenderOptions, span } from "../../render/text.ts";
 
-/** --json has all of them. */
+/** How many affected ids a line names. --json has all of them. */
 const MAX_NAMED = 8;
 
 const TEXTS: Readonly<Record<ParameterChange["change"], (before: string, after: string) => string>> = {
@@ -22,7 +22,7 @@ const TEXTS: Readonly<Record<ParameterChange["change"], (before: string, after: 
   limits: (before, after) => `limits: ${after}; were: ${before}`,
 };
 
-/** Nothing if the parameters are the same. */
+/** The lines about the changed parameters. Empty if the parameters are the same. */
 export function parameterChangeLines(
   changes: readonly ParameterChange[] | undefined,
   options: RenderOptions,

@@ -1,4 +1,5 @@
-// Formats a plugin review: origin, permissions and their changes, trial results. Also formats `plugin verify`.
+// Formats the review that an operator sees before approving a plugin: its origin, its permissions and their changes,
+// and the results of a trial run beside the installed version. Also formats `plugin verify`.
 
 import { canRunAnything } from "../../../../sdk/grants/interpreters.ts";
 import type { PluginBundle } from "../../../client/plugins/bundle.ts";
@@ -21,7 +22,7 @@ import { columns, line, type RenderOptions, type Span, span, wrap } from "../../
 import { traitLines } from "./format.ts";
 import { parameterChangeLines } from "./format-parameters.ts";
 
-/** --json has the whole digest. */
+/** The length of a shortened digest. --json has the whole digest. */
 const DIGEST_CHARACTERS = "sha512-".length + 16;
 
 function shortDigest(sha512: string): string {
@@ -33,6 +34,7 @@ export function reviewLines(
   { without, canaryMs }: { readonly without?: readonly string[] | undefined; readonly canaryMs: number },
   options: RenderOptions,
 ): string[] {
+  // Without a candidate (a new bundle), the review concerns a version that the cluster has already.
   if (candidate === undefined)
     return [
       ...(installed ? grantLines(installed, grants, options) : parameterChangeLines(parameters, options)),
@@ -60,7 +62,7 @@ export function reviewLines(
   ];
 }
 
-/** For --json. */
+/** The review as `--json` prints it. */
 export function reviewData({ name, candidate, installed, grants, traits, parameters }: Review): object {
   const requested = candidate?.offer.plugin.permissions ?? installed?.current.permissions ?? grants;
   const before = installed && respelled(installed, requested, parameters).current.permissions;
@@ -144,7 +146,10 @@ function permissionDiffLines(
     if (!patternsOf(grants, kind).includes(pattern)) return span("withheld: not granted", "good");
     return change === "added" ? span("WIDER: it could not do this before", "warn") : span("", "dim");
   };
-  const rows = changes.map((one) => [...permissionRow(one.kind, one.pattern, marks[one.change]), remark(one)]);
+  const rows = changes.map((entry) => [
+    ...permissionRow(entry.kind, entry.pattern, marks[entry.change]),
+    remark(entry),
+  ]);
 
   const widened = isWidened(before.current.permissions, offer.plugin.permissions);
   const same = changes.every(({ change }) => change === "kept");

@@ -30,6 +30,7 @@ function problemLabel(plugin: ListedPlugin): string {
   return isUsable(plugin) ? "an older version runs" : "cannot be used";
 }
 
+/** A plugin with a problem is still usable if an older version runs, which then supplies its verbs. */
 function isUsable(plugin: ListedPlugin): boolean {
   return plugin.problem === undefined || plugin.verbs.length > 0;
 }
@@ -97,7 +98,7 @@ function actionLines(actions: NonNullable<Plugin["actions"]>, options: RenderOpt
   return ["", line([span("Actions", "bold")], options), ...lines];
 }
 
-/** Parameters and permissions of an unusable plugin are unknown. */
+/** Describes a plugin that cannot be used. Its parameters and permissions are unknown. */
 function unusableLines(plugin: Plugin, problem: string, options: RenderOptions): string[] {
   const reference = plugin.reference === "" ? [] : [[span("in the CIB"), span(plugin.reference)]];
   return [

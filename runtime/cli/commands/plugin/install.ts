@@ -100,7 +100,7 @@ function defaultQuestion({ name, candidate, installed }: Review): string {
   return candidate && installed ? `Update ${name}?` : `Grant ${name} these permissions?`;
 }
 
-/** The approval comes from --yes or from a prompt. Undefined if there is no terminal to ask. */
+/** Returns the function that approves a review, by --yes or by a prompt. Undefined if the operator cannot be asked. */
 export function approverOf(io: CliIo, flags: PluginFlags, question = defaultQuestion): Approver | undefined {
   const prompt = (review: Review): Promise<boolean> => {
     io.err(`${linesOf(io, flags, review).join("\n")}\n`);
@@ -109,7 +109,7 @@ export function approverOf(io: CliIo, flags: PluginFlags, question = defaultQues
   return flags.yes ? () => true : io.inIsTerminal && !flags.json ? prompt : undefined;
 }
 
-/** Adds the review to a refusal that it explains. */
+/** Adds the plugin's review to a `ReviewError`, since the review explains the refusal. Other errors are unchanged. */
 export function withReview(io: CliIo, flags: PluginFlags, error: unknown): unknown {
   if (!(error instanceof ReviewError)) return error;
 
@@ -122,6 +122,7 @@ export function withReview(io: CliIo, flags: PluginFlags, error: unknown): unkno
   });
 }
 
+/** Runs an operation on a session, with the operator as the approver of the plugin's permissions. */
 export function withApproval<Result>(
   io: CliIo,
   flags: PluginFlags,
@@ -134,7 +135,7 @@ export function withApproval<Result>(
   });
 }
 
-/** Prints the review too, unless a prompt has shown it. */
+/** Prints the result. Prints the review too, unless a prompt has shown it. */
 function printInstalled(io: CliIo, flags: PluginFlags, { review, warnings: _, ...done }: PluginResult): void {
   const lines = review !== undefined && (flags.yes || flags.pending) ? linesOf(io, flags, review) : [];
   const offer = review?.candidate?.offer;

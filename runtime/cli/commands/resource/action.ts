@@ -43,7 +43,8 @@ export async function runAction(io: CliIo, options: ActionFlags, id: string, nam
         await askForName(io, "the node's name", node, what, "nothing was done");
         return true;
       },
-      // Only during the action does Ctrl-C report that it may still be running.
+      // A getter, so that Ctrl-C is caught only once the action runs. It then reports that the action may still be
+      // running.
       get signal() {
         return io.interrupted();
       },

@@ -14,6 +14,7 @@ const control = () => import("../../../client/resources/control.ts");
 const update = () => import("../../../client/resources/update.ts");
 const move = () => import("../../../client/resources/move.ts");
 
+/** With --json, the result of waiting for a move is the member `there`. */
 const MOVE_VIEW = { settledKey: "there" };
 
 function moveOptions({ promoted, lifetime }: MoveOptions, to: string | undefined, from: string | undefined) {

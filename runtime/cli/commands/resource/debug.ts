@@ -19,7 +19,7 @@ export async function debugStart(io: CliIo, options: ChangeOptions, id: string):
     }
     if (name !== undefined && !options.json) {
       print(`Calls of the agent on ${client.hello.node} are shown. For those on another node, run this command there.`);
-      // Ends with the connection.
+      // Prints until the connection closes.
       void showCalls(io, client, { kind: "resource-agent", name }, resource);
     }
     if (hasFailed) print(await cleanupResources(client, resource));

@@ -19,7 +19,7 @@ import type { ChangeOptions } from "../../session.ts";
 export interface UpdateFlags extends ChangeOptions, OperationFlags {
   readonly param?: readonly string[];
   readonly meta?: readonly string[];
-  /** false: none. */
+  /** The monitor interval. False with --no-monitor: the resource gets no monitor. */
   readonly monitor?: string | boolean;
   readonly force?: true;
 }
@@ -90,7 +90,7 @@ function readPlace({ before, after }: GroupFlags, id: string): GroupPlace {
   return { id, ...given({ before, after }) };
 }
 
-/** The command waits for the stop, not after the deletion. */
+/** The options of a deletion. Here `wait` means to wait for the stop before deleting; nothing is awaited afterwards. */
 export function readDelete({ force, wait }: DeleteFlags): remove.DeleteOptions {
   return given({ force, stopFirst: wait });
 }

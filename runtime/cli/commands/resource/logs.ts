@@ -20,7 +20,7 @@ export async function showLogs(io: CliIo, flags: LogFlags, id: string): Promise<
   };
   const printNotice = ({ text }: LogNotice): void => io.err(asLines([text]));
   const formatLine = ({ node, resource, text }: LogLine): string => {
-    // Only what the command line has not named.
+    // The prefix names the node and the resource, unless the command line has named them.
     const source = [...(flags.node === undefined ? [node] : []), ...(resource === id ? [] : [resource])];
     return `${source.length === 0 ? "" : `${source.join(" ")} | `}${text}`;
   };

@@ -5,7 +5,7 @@ import { type CliIo, renderOptions } from "../../io.ts";
 import { renderDetails } from "../../render/resource.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
-/** Without an id, all resources or all devices. */
+/** Shows one resource or fence device. Without an id, shows all resources or all devices. */
 export async function showResources(
   io: CliIo,
   options: SessionOptions,

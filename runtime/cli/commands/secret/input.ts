@@ -1,4 +1,5 @@
-// Reads a secret from a file, standard input or a hidden prompt. Other users could see it on a command line.
+// Reads a secret from a file, standard input or a hidden prompt. It is never taken from the command line, where other
+// users could see it.
 
 import { isUtf8 } from "node:buffer";
 import { MAX_SECRET_BYTES } from "../../../model/records/cluster-secrets.ts";
@@ -16,7 +17,7 @@ export function readSecretInput(
   return source === "-" && io.inIsTerminal ? promptValue(io, label, isNew) : readValue(io, source);
 }
 
-/** Asks twice for a new value, because nobody sees a typo. */
+/** Prompts without echo. A new value is asked for twice, because a typo would go unseen. */
 async function promptValue(io: CliIo, label: string, isNew: boolean): Promise<string> {
   const value = await io.ask(`${label}: `, { isHidden: true });
   const repeated = value === undefined || !isNew ? value : await io.ask("Repeat it: ", { isHidden: true });

@@ -17,14 +17,17 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   } catch (error) {
     const message = reportOf(error)?.message;
     if (message === undefined) throw error;
+    // Level 3 is UNKNOWN.
     return printResult(io, options, 3, [message]);
   }
+
   const { status, findings } = check;
   const level = findings[0]?.level ?? 0;
   const { running, all } = countRunning(status.resources);
   const { members, remotes } = countOnline(status.nodes);
   const andRemotes = remotes.all === 0 ? "" : ` and ${remotes.online} of ${remotes.all} remote nodes`;
   const good = `${members.online} of ${members.all} nodes${andRemotes} are online, ${running} of ${all} resources run`;
+
   const texts = findings.map(({ text }) => text);
   const performanceData = [
     `nodes_online=${members.online};;;0;${members.all}`,
@@ -34,7 +37,9 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   printResult(io, options, level, level === 0 ? [good] : texts, performanceData, check.problems);
 }
 
-/** A vertical bar starts the performance data, so the text must not contain one. */
+/**
+ * Prints the line, and exits with the level. A vertical bar starts the performance data, so it is replaced in the text.
+ */
 function printResult(
   io: CliIo,
   options: SessionOptions,

@@ -9,7 +9,7 @@ import { type CliIo, renderOptions } from "../../io.ts";
 import { renderStatus } from "../../render/status.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
-/** Each line is overwritten in place, because clearing the screen first would flicker. */
+/** Terminal codes for --watch. Each line is overwritten in place, because clearing the screen first would flicker. */
 const HOME = control("\u001b[H");
 const CLEAR_LINE = control("\u001b[K");
 const CLEAR_BELOW = control("\u001b[J");

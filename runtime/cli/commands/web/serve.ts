@@ -31,7 +31,7 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
   const log = (text: string) => io.err(asLines([text]));
   const printsLink = flags.link && !writesToJournal(io);
   const tokens = new TokenDirectory(flags.dir);
-  // A user who may not read the stored tokens can still run a console of their own.
+  // A user who may not read the stored tokens can still run a console, and log in with the printed link.
   const usesStored = !printsLink || tokens.isAccessible();
   if (usesStored) tokens.list();
   else log(`systole: This user may not read ${tokens.path}, so the tokens there are not valid.`);
@@ -59,7 +59,7 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
   return EXIT.ok;
 }
 
-/** A token that cannot be read is not valid. The reason is for the log, not for whoever tries to log in. */
+/** Looks up a stored token. A token that cannot be read counts as invalid; the reason goes only to the log. */
 function findOrLog(tokens: TokenDirectory, id: string, log: (text: string) => void) {
   try {
     return tokens.find(id);
@@ -70,7 +70,8 @@ function findOrLog(tokens: TokenDirectory, id: string, log: (text: string) => vo
 }
 
 /**
- * More people may read the journal than may change the cluster. The variable is inherited, so it counts only if it
+ * Whether standard output goes to systemd's journal. The login link is not printed there, because more people may read
+ * the journal than may change the cluster. Child processes inherit JOURNAL_STREAM, so the variable counts only if it
  * names this output.
  */
 function writesToJournal(io: CliIo): boolean {
@@ -78,7 +79,7 @@ function writesToJournal(io: CliIo): boolean {
   return io.env["JOURNAL_STREAM"] === `${dev}:${ino}`;
 }
 
-/** The cluster's services come first. On Linux, each thread has its own priority. */
+/** Lowers the CPU priority, so that the cluster's services come first. On Linux, each thread has its own priority. */
 function lowerPriority(): void {
   const nice = Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL);
   for (const thread of readdirSync("/proc/self/task")) {
@@ -95,7 +96,7 @@ interface ProxyFlags {
   readonly trustedProxy?: string;
 }
 
-/** What a cookie's path can hold. */
+/** The characters that a cookie's path can hold. */
 const COOKIE_PATH = /^[\w.~/-]*$/;
 
 function readProxyFlags({ publicUrl, trustedProxy }: ProxyFlags): ProxyOptions {

@@ -1,4 +1,5 @@
-// Handlers of `systole web token`.
+// Handlers of `systole web token`. A login token is stored either in the cluster, and is then valid on every node, or
+// in a directory of this machine. The directory is used with --dir, and when the cluster cannot take the token.
 
 import { addWebToken, readWebTokens, revokeWebTokens } from "../../../client/cluster/web-tokens.ts";
 import { type IfMissing, requireSame } from "../../../client/existing/compare.ts";
@@ -27,10 +28,13 @@ export interface CreateFlags extends TokenFlags, IfMissing {
 }
 
 const DAY_MS = 86_400_000;
-/** No parentheses or control characters, with which a name could pose as another in the history. */
+/**
+ * A valid holder's name. It has no parentheses or control characters, with which it could pose as another name in the
+ * history.
+ */
 const HOLDER = /^[\p{L}\p{N}][\p{L}\p{M}\p{N} .'_@+-]{0,63}$/u;
 
-/** The cluster cannot be asked, or has certainly changed nothing. */
+/** Error codes which mean that the cluster could not be asked, or has certainly changed nothing. */
 const NO_CLUSTER = ["not-running", "socket-permission", "not-allowed", "node-too-old", "no-quorum", "unavailable"];
 
 /** `cluster`: valid on every node. `node`: stored in the directory of this machine. */
@@ -63,10 +67,10 @@ export async function createToken(io: CliIo, flags: CreateFlags, name: string): 
   ]);
 }
 
-/** Undefined unless the holder has a valid token. */
+/** The holder's existing token, for --if-missing. Undefined unless the holder has a valid token. */
 async function existingToken(io: CliIo, flags: CreateFlags, name: string) {
-  const held = (await readTokens(io, flags)).tokens.filter((token) => token.name === name && !token.expired);
-  const token = held.find(({ role }) => role === flags.role) ?? held[0];
+  const holdersTokens = (await readTokens(io, flags)).tokens.filter((token) => token.name === name && !token.expired);
+  const token = holdersTokens.find(({ role }) => role === flags.role) ?? holdersTokens[0];
   if (token === undefined) return undefined;
 
   const remedy = `To replace it, run "systole web token revoke ${token.id}" first.`;
@@ -76,7 +80,7 @@ async function existingToken(io: CliIo, flags: CreateFlags, name: string) {
 async function readTokens(io: CliIo, flags: TokenFlags) {
   const { result: shared, problem } = await inCluster(io, flags, readWebTokens);
   const local = localTokens(io, flags, shared !== undefined).filter(
-    (one) => !isRevoked(one, shared?.revocations ?? []),
+    (record) => !isRevoked(record, shared?.revocations ?? []),
   );
   return { tokens: describedAll(shared?.tokens ?? [], local), shared, problem };
 }
@@ -101,15 +105,17 @@ export async function listTokens(io: CliIo, flags: TokenFlags): Promise<void> {
 }
 
 export async function revokeTokens(io: CliIo, flags: TokenFlags, which: string): Promise<void> {
-  // Anything else might be a whole token, which must not get into the history.
+  // An argument that looks like neither might be a whole token, which must not get into the history.
   if (!HOLDER.test(which)) throw notFound("This is neither an id nor a holder, so nothing was revoked.");
   const { result: known } = await inCluster(io, flags, readWebTokens);
   const local = localTokens(io, flags, known !== undefined).filter((token) => isNamedBy(token, which));
   for (const record of local) new TokenDirectory(flags.dir).remove(record);
 
   const { result, problem } = await inCluster(io, flags, (session) => revokeWebTokens(session, which));
+  // If the cluster did not take the revocation, fail unless it concerns only tokens that this machine has stored.
   if (problem !== undefined && (local.length === 0 || known?.tokens.some((token) => isNamedBy(token, which))))
     throw notRevoked(problem, local.length, known !== undefined);
+
   const revoked = describedAll(result?.revoked ?? [], local);
   const older = result?.olderNodes.join(", ") || undefined;
   const warnings = warn(
@@ -140,6 +146,7 @@ function notRevoked(problem: SystoleError, localCount: number, isNodeRunning: bo
   return new SystoleError(problem.code, `${what}. Run the command on a node with quorum. ${problem.message}`);
 }
 
+/** Runs `work` on a session. An error in `NO_CLUSTER` is returned as `problem` instead of being thrown. */
 async function inCluster<Result>(
   io: CliIo,
   flags: TokenFlags,
@@ -153,7 +160,10 @@ async function inCluster<Result>(
   }
 }
 
-/** An administrator of the cluster need not be one of this machine. */
+/**
+ * The tokens stored on this machine. If the cluster has answered, an unreadable directory is only a warning: an
+ * administrator of the cluster need not be an administrator of this machine.
+ */
 function localTokens(io: CliIo, { dir }: TokenFlags, hasCluster: boolean): TokenRecord[] {
   const directory = new TokenDirectory(dir);
   if (!hasCluster || directory.isAccessible()) return directory.list();
@@ -161,17 +171,20 @@ function localTokens(io: CliIo, { dir }: TokenFlags, hasCluster: boolean): Token
   return [];
 }
 
-/** Prints to standard error, and returns the member for --json. */
+/** Prints the warnings to standard error, and returns them as a member for --json. */
 function warn(io: CliIo, ...texts: readonly (string | undefined)[]): { readonly warnings?: readonly string[] } {
   const warnings = texts.filter((text) => text !== undefined);
   for (const text of warnings) io.err(`Warning: ${text}\n`);
   return warnings.length === 0 ? {} : { warnings };
 }
 
-/** Oldest first. */
+/** Describes the tokens of both scopes, oldest first. */
 function describedAll(shared: readonly TokenRecord[], local: readonly TokenRecord[]) {
-  const all = [...shared.map((one) => described(one, "cluster")), ...local.map((one) => described(one, "node"))];
-  return all.sort((one, other) => one.createdEpochMs - other.createdEpochMs);
+  const all = [
+    ...shared.map((record) => described(record, "cluster")),
+    ...local.map((record) => described(record, "node")),
+  ];
+  return all.sort((first, second) => first.createdEpochMs - second.createdEpochMs);
 }
 
 function described(record: TokenRecord, scope: Scope) {
@@ -183,7 +196,10 @@ function expiryOf({ expiresEpochMs }: Pick<TokenRecord, "expiresEpochMs">): stri
   return formatInstant(Math.floor(expiresEpochMs / 1000));
 }
 
-/** The cluster's durations have no unit for days. A bare number is refused, because it would mean seconds. */
+/**
+ * Parses --expires. Days are handled here, because the cluster's durations have no unit for them. A bare number is
+ * refused, because it would mean seconds.
+ */
 function parseLifetimeMs(text: string): number {
   const [, amount, unit] = /^(\d+) ?([a-z]+)$/.exec(text) ?? [];
   const lifetimeMs = unit && (/^d(ays?)?$/.test(unit) ? Number(amount) * DAY_MS : parseMilliseconds(text));
