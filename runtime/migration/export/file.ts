@@ -24,8 +24,8 @@ const KIND_NAMES: Partial<Record<SandboxedKind, string>> = {
 };
 
 /**
- * Built-in plugins are already bundled, unless Systole runs from source. Never downloads: a mistyped name could be a
- * stranger's package.
+ * Returns the bundle of a built-in plugin or of a local file. Built-in plugins are already bundled, unless Systole runs
+ * from source. Nothing is downloaded: a mistyped name could be a stranger's package.
  */
 export async function bundleOf(kind: SandboxedKind, wanted: string): Promise<Uint8Array> {
   const all = bundledFiles(kind);

@@ -20,16 +20,22 @@ export interface ImportOptions {
   readonly transport?: Backend;
 }
 
-/** The formats that configure a node, with the transport that keeps their stack in use. The others give a CIB. */
+/**
+ * The formats that become a node's configuration, each with the transport that keeps its stack in use. The other
+ * formats become a CIB.
+ */
 const OWN_BACKEND: Readonly<Partial<Record<Kind, Backend>>> = { "corosync.conf": "corosync", "ha.cf": "heartbeat" };
 
 function wrongTransportText(kind: Kind, file: string): string {
-  const own = OWN_BACKEND[kind];
-  if (own === undefined) return `${file} is a ${kind}, which does not configure a transport. Leave out --transport.`;
-  return `${file} is a ${kind}. Use --transport ${own}, or leave it out.`;
+  const backend = OWN_BACKEND[kind];
+  if (backend === undefined)
+    return `${file} is a ${kind}, which does not configure a transport. Leave out --transport.`;
+  return `${file} is a ${kind}. Use --transport ${backend}, or leave it out.`;
 }
 
-/** @throws if the text has another format, or is malformed. */
+/**
+ * Converts the text of `file`, whose name is used in messages. @throws if the format is unknown, or the text malformed.
+ */
 export async function importText(
   text: string,
   file: string,

@@ -21,7 +21,7 @@ export interface Opening {
   readonly parent: number;
 }
 
-/** In file order. */
+/** The keys and the section starts of a file, each in file order. */
 export interface CorosyncFile {
   readonly entries: readonly Entry[];
   readonly openings: readonly Opening[];

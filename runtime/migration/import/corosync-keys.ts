@@ -28,6 +28,7 @@ const OWN_PROTOCOL =
 const OF_LINKS =
   "linknumber ringnumber knet_link_priority knet_ping_interval knet_ping_timeout knet_ping_precision knet_pong_count knet_transport ttl";
 
+/** The same rule for several keys of a section. `keys` is separated by spaces. */
 function all(section: string, keys: string, judge: Rule): Record<string, Rule> {
   return Object.fromEntries(keys.split(" ").map((key) => [`${section}.${key}`, judge]));
 }
@@ -205,18 +206,19 @@ function judge(entry: Entry, settings: CorosyncSettings): Judgement {
   return unsupported(`This key is not known in "${section}", and it was left out.${hint}`);
 }
 
-/** The findings in line order. `keptAnswer` overrides the verdict of some keys and sections. */
+/** The findings in line order. `override` replaces the verdict of some keys and sections. */
 export function corosyncFindings(
   file: CorosyncFile,
   settings: CorosyncSettings,
   override: (path: string) => Judgement | undefined = () => undefined,
 ): readonly ImportNote[] {
-  const closed = new Set<number>();
+  // A section that is not converted key by key gets one verdict, which also covers the sections inside it.
+  const judgedAsWhole = new Set<number>();
   const findings: ImportNote[] = [];
   for (const { line, path, section, parent } of file.openings) {
-    if (closed.has(parent)) closed.add(section);
+    if (judgedAsWhole.has(parent)) judgedAsWhole.add(section);
     else if (!KNOWN_SECTIONS.includes(path)) {
-      closed.add(section);
+      judgedAsWhole.add(section);
       const known = Object.hasOwn(SECTIONS, path) ? SECTIONS[path] : undefined;
       const explanation = override(path) ?? known ?? unsupported("This section is not known, and it was left out.");
       findings.push({ line, text: `${path.split(".").at(-1)} { ... }`, ...explanation });
@@ -224,7 +226,7 @@ export function corosyncFindings(
   }
 
   for (const entry of file.entries) {
-    if (closed.has(entry.section)) continue;
+    if (judgedAsWhole.has(entry.section)) continue;
     const value = SECRETS.includes(entry.path) ? "(secret)" : entry.value;
     findings.push({
       line: entry.line,
@@ -233,5 +235,5 @@ export function corosyncFindings(
     });
   }
 
-  return findings.sort((one, other) => (one.line ?? 0) - (other.line ?? 0));
+  return findings.sort((first, second) => (first.line ?? 0) - (second.line ?? 0));
 }

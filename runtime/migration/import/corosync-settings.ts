@@ -6,13 +6,13 @@ import { lineError } from "./findings.ts";
 import type { IpVersions } from "./local-host.ts";
 import type { FoundNode } from "./members.ts";
 
-/** Source of all defaults: corosync.conf(5) and votequorum(5). */
+/** The default token timeout, by major version of Corosync. Source of all defaults: corosync.conf(5), votequorum(5). */
 const TOKEN_MS = { 2: 1_000, 3: 3_000 } as const;
 const TOKEN_COEFFICIENT_MS = 650;
 /** The range of `detectionTimeoutMs`. */
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 
-/** Corosync 3 also accepts these, so they count only if the file has no key that is new in version 3. */
+/** Keys that indicate Corosync 2. Version 3 also accepts them, so they count only if no key matches `NEW_IN_3`. */
 const VERSION_2_KEYS = ["totem.rrp_mode", "totem.interface.ringnumber"];
 const NEW_IN_3 = /^(system\.|totem\.(link_mode|crypto_model|knet_|interface\.(linknumber|knet_)))/;
 
@@ -23,7 +23,7 @@ const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
   ["ipv6-4", [6, 4]],
 ]);
 
-/** An invalid value here would silently change the meaning of the result. */
+/** The keys that must be whole numbers. An invalid value would silently change the meaning of the result. */
 const NUMBERS = ["totem.token", "totem.token_coefficient", "quorum.votes", "nodelist.node.quorum_votes"];
 const RING_ADDRESS = /^nodelist\.node\.ring([0-7])_addr$/;
 
@@ -31,18 +31,24 @@ export interface CorosyncSettings {
   readonly nodes: readonly FoundNode[];
   /** The file has a nodelist. */
   readonly listed: boolean;
+  /** The major version of Corosync for which the file seems to be written. */
   readonly generation: 2 | 3;
   /** The numbers of the rings in which every node has an address. */
   readonly wholeRings: readonly number[];
   /** The number of networks. */
   readonly rings: number;
   readonly ipVersions: IpVersions;
+  /** The effective token timeout, including `coefficientMs`. */
   readonly detectionMs: number;
+  /** What Corosync adds to the token timeout for the nodes beyond two. */
   readonly coefficientMs: number;
+  /** The file configures a quorum device. */
   readonly hasDevice: boolean;
+  /** `two_node` is on and applies: there are two nodes with one vote each, and no quorum device. */
   readonly twoNode: boolean;
+  /** The sum of the nodes' votes. */
   readonly votes: number;
-  /** The last value of a key, which wins. */
+  /** The value of a key. If the key is repeated, the last value wins. */
   value(path: string): string | undefined;
   isOn(path: string): boolean;
 }
@@ -78,7 +84,7 @@ function interfaceCount({ entries }: CorosyncFile): number {
     .size;
 }
 
-/** `rings` are the sorted ring numbers in use. They need not be consecutive. */
+/** The nodes of the nodelist. `rings` are the sorted ring numbers in use, which need not be consecutive. */
 function nodesOf(
   { openings, entries }: CorosyncFile,
   rings: readonly number[],
@@ -87,8 +93,9 @@ function nodesOf(
   return openings
     .filter(({ path }) => path === "nodelist.node")
     .map(({ line, section }) => {
-      const own = entries.filter((entry) => entry.section === section);
-      const value = (key: string) => own.find((entry) => entry.path === `nodelist.node.${key}`)?.value || undefined;
+      const nodeEntries = entries.filter((entry) => entry.section === section);
+      const value = (key: string) =>
+        nodeEntries.find((entry) => entry.path === `nodelist.node.${key}`)?.value || undefined;
       const hosts = rings.map((ring) => value(`ring${ring}_addr`));
       const name = value("name");
       const id = wholeNumber(value("nodeid"));

@@ -26,7 +26,8 @@ const TOO_OLD =
   'This file is for Corosync 2, and the transport "corosync" needs Corosync 3. Upgrade Corosync first, or leave out --transport.';
 
 /**
- * Corosync 3 needs a nodelist, and supports several rings only with knet. It ignores the other settings of version 2.
+ * Whether only Corosync 2 can run this file. Corosync 3 needs a nodelist, and supports several rings only with knet. It
+ * ignores the other settings of version 2.
  */
 function needsVersion2({ listed, rings, value }: CorosyncSettings): boolean {
   return !listed || (rings > 1 && (value("totem.transport") ?? "knet") !== "knet");

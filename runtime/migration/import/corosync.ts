@@ -42,7 +42,10 @@ function defaults(settings: CorosyncSettings): readonly ImportNote[] {
   return [{ text: "token", ...taken(explanation) }];
 }
 
-/** Many two-node clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
+/**
+ * A warning for two nodes without `two_node`, which would not fail over. Many such clusters relied on
+ * no-quorum-policy=ignore, which is in the CIB and not in this file.
+ */
 function twoNodeStep(settings: CorosyncSettings, nodes: number, keepsTransport: boolean): string | undefined {
   if (nodes !== 2 || settings.twoNode || (keepsTransport && settings.hasDevice)) return undefined;
   const remedy = keepsTransport ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : undefined;

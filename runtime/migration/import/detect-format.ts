@@ -31,16 +31,19 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
     is: 'a cluster key of Systole. Name it as "keyFile" in the configuration of each node',
   },
   { sign: /^\s*(global|common|resource\s+\S+)\s*\{/m, is: "a configuration of DRBD. It stays as it is" },
-  { sign: /^\s*SBD_[A-Z_]+=/m, is: "the configuration of sbd. Systole uses watchdogs itself: docs/operate/watchdog.md" },
+  {
+    sign: /^\s*SBD_[A-Z_]+=/m,
+    is: "the configuration of sbd. Systole uses watchdogs itself: docs/operate/watchdog.md",
+  },
   { sign: /^\s*PCMK_\w+=/m, is: "the environment of Pacemaker. Systole needs none of it" },
 ];
 
-/** Other programs also have sections named `logging` and `quorum`. */
+/** The sections that identify a corosync.conf. `logging` and `quorum` do not, because other programs have them too. */
 const SECTION = /^\s*(totem|nodelist)\s*\{/m;
 
 const KEEPALIVED_BLOCK = /^\s*(@\S+ )?(global_defs|vrrp_\w+|virtual_server)\b[^\n{]*\s*\{/m;
 
-/** An address or a script, with or without `::` and arguments. */
+/** A resource in haresources: an address or a script, with or without `::` and arguments. */
 const RESOURCE = /^([\w.@/-]+(::.*)?|[\da-f:]+(\/\S*)?)$/i;
 /** `Filesystem::/dev/sda`, but not the IPv6 address `fe80::1`. */
 const WITH_ARGUMENTS = /^(?![\da-f]{1,4}:)[a-z][\w.-]*::[^:]/i;
@@ -61,7 +64,10 @@ function isResourceLine({ words: [node = "", ...resources] }: WordLine): boolean
   return isNode && resources.every((word) => RESOURCE.test(word));
 }
 
-/** Any two words form a valid haresources line, so further evidence is required. */
+/**
+ * Whether the lines look like haresources. Any two words form a valid line, so further evidence is required: a script
+ * with arguments, this machine's name, or a service address on every line.
+ */
 function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boolean {
   const nodes = lines.map(({ words }) => words[0] ?? "");
   const hasAddress = ({ words }: WordLine) =>
@@ -73,7 +79,9 @@ function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boo
   );
 }
 
-/** The format, or the rest of the sentence "FILE is …". The file name only breaks ties. */
+/**
+ * Detects the format. For any other file, `other` completes the sentence "FILE is …". The file name only breaks ties.
+ */
 export function kindOf(
   text: string,
   file: string,

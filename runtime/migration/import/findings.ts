@@ -2,10 +2,11 @@
 
 import { invalidData, type SystoleError } from "../../os/errors.ts";
 
+/** What became of a line. `VERDICT_LABELS` has the words of the report. */
 export type Verdict = "taken" | "changed" | "stays" | "unneeded" | "unsupported";
 
 export interface ImportNote {
-  /** Absent for the imported file itself. */
+  /** The file of the line, such as an included one. Absent for the imported file itself. */
   readonly file?: string;
   /** Counted from 1. Absent for a default that the file does not mention. */
   readonly line?: number;
@@ -37,7 +38,7 @@ export interface Imported {
   readonly steps: readonly string[];
 }
 
-/** An error that aborts the import, because the other lines would give a wrong result. */
+/** An error in one line that aborts the import, because the remaining lines alone would give a wrong result. */
 export function lineError(line: number, says: string): SystoleError {
   return invalidData("import-invalid", `line ${line}: ${says} Nothing was written.`);
 }

@@ -37,6 +37,7 @@ const SCRIPTS: Readonly<Record<string, readonly string[]>> = {
 
 const DRBD = "Use a promotable clone of ocf:linbit:drbd, with an order and a colocation before this group";
 
+/** The advice for scripts that have no agent to map to. */
 const INSTEAD: Readonly<Record<string, string>> = {
   drbddisk: DRBD,
   drbdupper: DRBD,
@@ -65,8 +66,10 @@ export function serviceOf(word: string): Service | NoService {
   const [script = "", ...values] = word.split("::");
   if (values.length === 0 && isIP(word.split("/")[0] ?? "") !== 0) return address(word);
   if (/^IP(addr2?|v6addr)$/.test(script)) return address(values.join("::"));
+
   const instead = Object.hasOwn(INSTEAD, script) ? INSTEAD[script] : undefined;
   if (instead !== undefined) return { instead };
+
   const names = Object.hasOwn(SCRIPTS, script) ? SCRIPTS[script] : undefined;
   if (names !== undefined && (values.length > 0 || script === "apache")) {
     if (values.length > names.length) return { instead: `${script} has at most ${names.length} arguments. Correct it` };
@@ -79,6 +82,7 @@ export function serviceOf(word: string): Service | NoService {
       called: script.toLowerCase(),
     };
   }
+
   if (!/^[A-Za-z0-9][\w.@-]*$/.test(script)) return { instead: "This cannot be the name of a script. Correct it" };
   if (values.length > 0)
     return { instead: "An init script gets no arguments. Use the agent process, or write an OCF agent" };

@@ -28,11 +28,11 @@ const HEARTBEAT_SCRIPTS = "/etc/ha.d/resource.d";
 function judgeService(id: string, service: Service, local: LocalHost): Judgement {
   const explanation = `This is the resource ${id} (${agentName(service)}).`;
   if (service.agent.class !== "lsb") return taken(explanation);
-  const own = `${HEARTBEAT_SCRIPTS}/${service.agent.type}`;
+  const heartbeatScript = `${HEARTBEAT_SCRIPTS}/${service.agent.type}`;
   const init = `${SYSTEM_PATHS.initScripts}/${service.agent.type}`;
-  if (local.hasFile(own))
+  if (local.hasFile(heartbeatScript))
     return changed(
-      `${explanation} It runs ${init}, but Heartbeat ran ${own}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
+      `${explanation} It runs ${init}, but Heartbeat ran ${heartbeatScript}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
     );
   if (local.hasFile(init)) return taken(explanation);
   return changed(
@@ -68,8 +68,8 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
   }
   if (members.length === 0) return { findings };
 
-  const whole = members.length === resources.length;
-  const explanation = whole
+  const isComplete = members.length === resources.length;
+  const explanation = isComplete
     ? taken(`The group ${group} runs on ${node} when it can.`)
     : changed(
         `The group ${group} stays stopped, because a part is missing. Add it, then: systole resource start ${group}`,
@@ -77,7 +77,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
   const stopped = metaAttributes(group, { "target-role": "Stopped" });
   return {
     findings: [{ line, text: written, ...explanation }, ...findings],
-    element: element("group", { id: group }, [...(whole ? [] : [stopped]), ...members]),
+    element: element("group", { id: group }, [...(isComplete ? [] : [stopped]), ...members]),
     preference: element("rsc_location", { id: ids.take(`${group}-home`), rsc: group, node, score: PREFERENCE }),
   };
 }

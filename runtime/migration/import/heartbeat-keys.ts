@@ -12,6 +12,7 @@ export interface HeartbeatSettings {
   readonly detectionMs: number;
   /** Undefined if the interval is too long for the detection timeout. */
   readonly intervalMs: number | undefined;
+  /** The number of networks that are left out, because some node's address there is unknown. */
   readonly droppedLinks: number;
 }
 
@@ -114,7 +115,7 @@ export const SIGNS_OF_HA_CF: readonly string[] = DIRECTIVES.filter(
   (key) => !["node", "cluster", "debug", "env", "ping"].includes(key),
 );
 
-/** The words after this position may be passwords. */
+/** How many words of these directives the report shows. The rest may be passwords. */
 const SECRET_AFTER: Readonly<Record<string, number>> = { stonith_host: 3, stonith: 2 };
 
 /** The findings in line order. `kept` overrides the rules of some directives. */

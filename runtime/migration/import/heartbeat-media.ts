@@ -31,7 +31,12 @@ function mediaOf(lines: readonly WordLine[]): readonly Medium[] {
   return [...media.values()];
 }
 
-/** The address of each node in one network, where it is certain. */
+/**
+ * The address of each node in one network, where it is certain.
+ * @param own The name of this machine's node.
+ * @param isFirst Whether this is the first network of the file.
+ * @param resolved The addresses to which the node names resolve.
+ */
 function addressesIn(
   { device, peers }: Medium,
   names: readonly string[],
@@ -41,17 +46,19 @@ function addressesIn(
   resolved: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
-  const ownAddresses = local.addresses.filter((one) => one.device === device).map(({ address }) => address);
+  const ownAddresses = local.addresses.filter((candidate) => candidate.device === device).map(({ address }) => address);
   const ofThisMachine =
-    ownAddresses.find((address) => peers.includes(address)) ?? ownAddresses.find((one) => isIP(one) === 4);
+    ownAddresses.find((address) => peers.includes(address)) ?? ownAddresses.find((candidate) => isIP(candidate) === 4);
   if (own !== undefined && ofThisMachine !== undefined) found.set(own, ofThisMachine);
 
+  // A resolved name counts if a ucast line confirms it, or if the first network has no ucast lines.
   for (const name of names) {
     const address = resolved.get(name);
     if (found.has(name) || address === undefined) continue;
     if (peers.includes(address) || (peers.length === 0 && isFirst)) found.set(name, address);
   }
 
+  // If one name and one address are left, they belong together. Failing that, the first network takes resolved names.
   const nameless = names.filter((name) => !found.has(name));
   const free = peers.filter((address) => ![...found.values()].includes(address));
   const [name] = nameless;

@@ -3,11 +3,13 @@
 import { changed, stays, unsupported } from "./findings.ts";
 import { type HeartbeatSettings, isOff, type Rule } from "./heartbeat-keys.ts";
 
+/** The verdict for a directive that the transport reads from ha.cf itself. */
 const READ = stays("Systole reads this from ha.cf.");
 const UNSUPPORTED_MEDIUM = unsupported(
   "The nodes of Systole do not use this. They need another line that both can use.",
 );
 
+/** The rules that replace the usual ones when Heartbeat's protocol stays in use. */
 export const KEPT: Readonly<Record<string, Rule>> = {
   node: changed('These are names in "nodes". Remove those that keep running Heartbeat: only nodes of Systole vote.'),
   ucast: READ,
@@ -26,7 +28,7 @@ export const KEPT: Readonly<Record<string, Rule>> = {
 export const AS_MEMBER =
   "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/topics/backends.md has all steps.";
 
-/** `manager`: the value of `crm` or `pacemaker`. */
+/** The gap of a file that leaves the services to Heartbeat itself. `manager` is the value of `crm` or `pacemaker`. */
 export function missingManager(manager: string | undefined): readonly string[] {
   if (manager !== undefined && !isOff(manager)) return [];
   return [
@@ -34,7 +36,9 @@ export function missingManager(manager: string | undefined): readonly string[] {
   ];
 }
 
-/** Each network in ha.cf is a link, so none may be omitted. */
+/**
+ * The gap if a network lacks addresses. With this transport each network in ha.cf is a link, so none may be omitted.
+ */
 export function missingLinks({ droppedLinks }: HeartbeatSettings): readonly string[] {
   if (droppedLinks === 0) return [];
   return ["Each network in the file needs an address of each node. Give them in the same order: --address NAME=IP,IP"];

@@ -11,12 +11,12 @@ import { findMembers, type ImportRequest } from "./members.ts";
 import { asName } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";
 
-/** Source: ha.cf(5) and Heartbeat's example file. */
+/** Heartbeat's default `deadtime`. Source: ha.cf(5) and Heartbeat's example file. */
 const DEADTIME_MS = 30_000;
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 const INTERVAL_MS = { least: 5, most: 60_000 } as const;
 
-/** The last occurrence of a directive wins. */
+/** The value of a directive. If it is repeated, the last occurrence wins. */
 function lastValue(lines: readonly WordLine[], directive: string): string | undefined {
   return lines.findLast(({ words }) => words[0]?.toLowerCase() === directive)?.words[1];
 }

@@ -10,7 +10,7 @@ export interface OwnAddress {
   readonly address: string;
 }
 
-/** Tests supply a fake. */
+/** The local host. Tests supply a fake. */
 export interface LocalHost {
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];

@@ -35,12 +35,16 @@ export interface ImportRequest {
 
 export interface Members {
   readonly nodes: readonly Member[];
+  /** What is missing for a complete list: a sentence each, with the option that supplies it. */
   readonly gaps: readonly string[];
   /** The number of links that are omitted because some node has no address there. */
   readonly droppedLinks: number;
 }
 
-/** It differs from the ports of Corosync (5405) and Heartbeat (694), so both stacks can run during a migration. */
+/**
+ * Systole's UDP port. It differs from those of Corosync (5405) and Heartbeat (694), so both stacks can run during a
+ * migration.
+ */
 export const PORT = 7405;
 const MAX_ID = 2 ** 31 - 1;
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
@@ -64,7 +68,7 @@ function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, lo
   return first !== undefined && isIP(first) === 0 ? first : undefined;
 }
 
-/** `--address` replaces addresses of the file, in their order. It never removes a network. */
+/** Merges a node's addresses from `--address` into those of the file, by position. No network is removed. */
 function withGiven(inFile: Addresses, given: readonly string[] = []): Addresses {
   if (given.length >= inFile.length) return given;
   if (given.every((address) => inFile.includes(address))) return inFile;
@@ -89,7 +93,7 @@ function idsOf(nodes: readonly FoundNode[]): readonly number[] {
   });
 }
 
-/** Each gap names the option that fills it. `rings` is the required number of networks. */
+/** Builds the node list. `rings` is the required number of networks. */
 export async function findMembers(
   found: readonly FoundNode[],
   given: GivenAddresses,
@@ -112,6 +116,7 @@ export async function findMembers(
   for (const [name, addresses] of others) named.push({ name, addresses, hosts: addresses });
   gaps.push(...named.flatMap((node) => addressGap(node, rings) ?? []));
 
+  // A network becomes a link only if every node has an address in it.
   const columns = Math.max(0, ...named.map(({ addresses }) => addresses.length));
   const whole = Array.from({ length: columns }, (_, at) => at).filter((at) =>
     named.every(({ addresses }) => addresses[at] !== undefined),

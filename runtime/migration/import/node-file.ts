@@ -3,7 +3,7 @@
 import { parseConfig } from "../../node/config/config.ts";
 import { SystoleError } from "../../os/errors.ts";
 
-/** As in the manual. */
+/** The paths that the manual uses. */
 export const KEY_FILE = "cluster.key";
 export const STATE_DIRECTORY = "/var/lib/systole";
 export const LOG_FILE = "/var/log/systole.log";

@@ -11,9 +11,11 @@ import { KEY_FILE, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
 export interface FoundCluster {
   readonly findings: readonly ImportNote[];
+  /** Required information that is missing. */
   readonly gaps: readonly string[];
   readonly members: readonly Member[];
   readonly cluster: string;
+  /** The other keys of the node's configuration. */
   readonly rest: Omit<ConfigFile, "cluster" | "node" | "nodes" | "keyFile" | "stateDirectory">;
   /** A decision to make before the file is used. */
   readonly firstStep?: string;
@@ -27,16 +29,16 @@ export interface FoundCluster {
 export const replacing = (stack: string): string =>
   `Stop ${stack} on all nodes before you start Systole: docs/topics/migrate.md has all steps.`;
 
-/** The content is empty if there are gaps. */
+/** Renders the node's configuration. The content is empty if required information is missing. */
 export function finishNodeFile(found: FoundCluster): Imported {
   const { findings, members, cluster, rest, lastStep, request, local } = found;
-  const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(request.node, members, local);
-  const gaps = own !== undefined && "gap" in own ? [own.gap] : [...found.gaps];
-  if (own === undefined || "gap" in own) return { findings, gaps, content: "", summary: "", steps: [] };
+  const self = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(request.node, members, local);
+  const gaps = self !== undefined && "gap" in self ? [self.gap] : [...found.gaps];
+  if (self === undefined || "gap" in self) return { findings, gaps, content: "", summary: "", steps: [] };
 
   const content = formatNodeFile({
     cluster,
-    node: own.name,
+    node: self.name,
     nodes: members,
     keyFile: KEY_FILE,
     stateDirectory: STATE_DIRECTORY,
@@ -50,7 +52,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
     findings,
     gaps,
     content,
-    summary: `the configuration of node ${own.name}`,
+    summary: `the configuration of node ${self.name}`,
     steps: [
       ...(found.firstStep === undefined ? [] : [found.firstStep]),
       `Create the cluster key on one node, and copy it to the others: systole key new ${key}`,

@@ -35,13 +35,14 @@ const problemSchema = Type.Object({
 });
 
 /**
- * It has no value of an `lrm://` secret, but the CIB may have passwords: store it for root only, and never print it.
+ * What was read from the running Pacemaker cluster. It has no value of an `lrm://` secret, but the CIB may have
+ * passwords: store it for root only, and never print it.
  */
 export const surveySchema = Type.Object({
   epochMs: Type.Integer(),
-  /** The name of this machine in the cluster. All but the CIB was seen only there. */
+  /** The name of this machine in the cluster. Everything but the CIB was read only there. */
   node: Type.String(),
-  /** With its status, as `cibadmin --query` prints it. */
+  /** The CIB with its status, as `cibadmin --query` prints it. */
   cibXml: Type.String(),
   corosyncConf: Type.String(),
   sbd: sbdSchema,
@@ -58,7 +59,7 @@ export interface Choices {
   readonly unfenced?: boolean;
   /** Resources to declare stateless. */
   readonly stateless?: readonly string[];
-  /** The unfenced mode takes other resources too. */
+  /** With `unfenced`: also accept resources that are not declared stateless. */
   readonly force?: boolean;
   /** Keys of node.json, such as `quorum.twoNode`. They may have the arbiter's token. */
   readonly settings?: readonly Setting[];
@@ -76,7 +77,7 @@ export interface MigrationNote {
    */
   readonly severity: "blocking" | "difference" | "note";
   readonly code: string;
-  /** For people, without secrets. A blocking one says what to do. */
+  /** For people, without secrets. The text of a blocking note says what to do. */
   readonly text: string;
 }
 

@@ -10,6 +10,7 @@ export interface Check extends Script {
   readonly name: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
+  /** How many successes in a row make the check pass; `fall` is the same for failures. */
   readonly rise: number;
   readonly fall: number;
 }
@@ -21,6 +22,7 @@ export interface Weight {
   readonly isReversed: boolean;
 }
 
+/** A check as one instance or sync group tracks it. */
 export interface Track extends Weight {
   readonly check: Check;
 }
@@ -54,8 +56,9 @@ function weightIn(statement: Statement | undefined, otherwise: Weight): Weight {
 }
 
 /**
- * keepalived logs that it ignores the weight of an interface in a sync group, but applies it to that member. A backup
- * takes the group over only if it outranks all members, so the smallest weight decides. Undefined if one has none.
+ * The weight of a tracked interface for a whole sync group. keepalived logs that it ignores such a weight, but applies
+ * it to the member that has it. A backup takes the group over only if it outranks all members, so the smallest weight
+ * decides. Undefined if a member has no such weight.
  */
 function sharedWeight(entry: Statement, members: readonly Statement[]): number | undefined {
   const { weight, isReversed } = weightIn(entry, NO_WEIGHT);
@@ -70,7 +73,7 @@ function sharedWeight(entry: Statement, members: readonly Statement[]): number |
   return smallest > 0 ? smallest * sign : undefined;
 }
 
-/** Returns the verdict of a check that is not converted. */
+/** Converts a `vrrp_script` to a check. If it cannot be converted, returns the verdict for the report instead. */
 function scriptTrack(name: string, { block }: Statement, context: CheckContext): Track | Judgement {
   const { report } = context;
   const scriptLine = statementNamed(block, "script");
@@ -134,7 +137,7 @@ const KINDS = {
   track_process: { definedBy: "vrrp_track_process", read: processTrack },
 } as const;
 
-/** The definitions of one file. Each counts as unused until something tracks it. */
+/** The check definitions of one file. Each is reported as unused until something tracks it. */
 export class Checks {
   readonly #statements: readonly Statement[];
   readonly #context: CheckContext;
@@ -147,8 +150,10 @@ export class Checks {
   }
 
   /**
-   * What an instance or a sync group tracks. `allowsWeights` is false for an instance in a sync group, and for an
-   * address owner. `members`: those of its sync group, unless it is an owner.
+   * The checks that an instance or a sync group tracks.
+   * @param allowsWeights False where keepalived ignores weights: for an instance in a sync group without
+   * `sync_group_tracking_weight`, and for an address owner (priority 255).
+   * @param members The instances of the same sync group. Empty for an address owner.
    */
   tracksOf({ block }: Statement, allowsWeights: boolean, members: readonly Statement[] = []): Track[] {
     const { report } = this.#context;

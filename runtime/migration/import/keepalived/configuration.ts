@@ -8,13 +8,13 @@ import { configurationXml, Ids, metaAttributes, pairs, primitive } from "../cib-
 import type { Check, Track } from "./checks.ts";
 import type { Address, Router } from "./routers.ts";
 
-/** A router as one node has it. */
+/** A virtual router as the file of one node defines it. */
 export interface Member extends Router {
-  /** Undefined for all nodes whose files were not read. */
+  /** Undefined if this member stands for all nodes whose files were not read. */
   readonly node: string | undefined;
 }
 
-/** Outweighs any difference between priorities. */
+/** The stickiness for `nopreempt`. It outweighs any difference between priorities. */
 const STICKINESS = "1000";
 const ADDRESS_OPERATIONS = [
   { name: "start", interval: "0s", timeout: "20s" },
@@ -23,7 +23,7 @@ const ADDRESS_OPERATIONS = [
 ];
 const NOTIFIER_OPERATIONS = [
   ...["start", "promote", "demote"].map((name) => ({ name, interval: "0s", timeout: "20s" })),
-  // Nothing is left that would justify a fence.
+  // A failed stop of a notifier leaves nothing running, so it must not cause a fence.
   { name: "stop", interval: "0s", timeout: "20s", "on-fail": "ignore" },
   { name: "monitor", interval: "1s", timeout: "20s", role: "Unpromoted" },
   { name: "monitor", interval: "10s", timeout: "20s", role: "Promoted" },
@@ -31,6 +31,7 @@ const NOTIFIER_OPERATIONS = [
 /** What an operation of a check may take beyond its command. */
 const CHECK_RESERVE_MS = 20_000;
 
+/** The attributes of one expression of a rule. Also used for other sets of names and values. */
 type Term = Readonly<Record<string, string>>;
 
 const agentNamed = (type: string) => ({ class: "ocf", provider: "systole", type });
@@ -52,7 +53,7 @@ function effectOf({ weight, isReversed }: Track): { readonly value: string; read
   return { value: weight > 0 ? "1" : "0", score: isReversed ? -weight : weight };
 }
 
-/** The node with the highest priority decides. */
+/** Whether the addresses stay where they are instead of failing back. The member with the highest priority decides. */
 export function isSticky(members: readonly [Member, ...Member[]]): boolean {
   return !members.reduce((best, member) => (member.priority > best.priority ? member : best)).preempts;
 }
@@ -65,7 +66,7 @@ class Builder {
   readonly #checks = new Map<string, { check: Check; id: string; nodes: Set<string | undefined> }>();
   readonly #nodes = new Set<string | undefined>();
 
-  /** `members` have the same addresses, in the same order. */
+  /** Adds one virtual router. Its `members` have the same addresses, in the same order. */
   add(members: readonly [Member, ...Member[]]): void {
     const id = this.#ids.take(members[0].name);
     for (const { node } of members) this.#nodes.add(node);
@@ -77,6 +78,7 @@ class Builder {
       if (first === undefined) continue;
       const users = new Set([first, ...others].map(({ member }) => member));
       const attribute = this.#checkId(first.track.check, users);
+      // A check that all members track gets one rule. Otherwise each member that tracks it gets a rule for its node.
       const places = users.size === members.length ? [[]] : [...users].map((member) => onNode(member, members));
       for (const place of places) this.#addTrack(id, first.track, attribute, place);
     }
@@ -90,6 +92,7 @@ class Builder {
     return configurationXml([...clones, ...this.#resources], this.#constraints);
   }
 
+  /** The resource for the addresses: one primitive for each interface, in a group if there are several. */
   #addresses(id: string, members: readonly [Member, ...Member[]]): Element {
     const [{ addresses }] = members;
     const meta = { "resource-stickiness": isSticky(members) ? STICKINESS : "0" };
@@ -107,7 +110,7 @@ class Builder {
     return element("group", { id }, [metaAttributes(id, meta), ...primitives]);
   }
 
-  /** `link`: the indexes of the addresses that share an interface on each node. */
+  /** One ip-address primitive. `link` has the indexes of the addresses that share an interface on each node. */
   #address(id: string, link: readonly number[], members: readonly [Member, ...Member[]], meta: Term): Element {
     const on = (member: Member): Address[] => link.flatMap((at) => member.addresses[at] ?? []);
     const addresses = on(members[0]);
@@ -146,7 +149,10 @@ class Builder {
     );
   }
 
-  /** Adds the notifier with the index `at` of each member. It follows the addresses, which never wait for it. */
+  /**
+   * Adds a promotable clone for the notifier with the index `at` of each member. It is promoted where the addresses
+   * run, but the addresses never wait for it.
+   */
   #addNotifier(addresses: string, members: readonly [Member, ...Member[]], at: number): void {
     const id = this.#ids.take(`${addresses}-notify`);
     const valuesOf = (member: Member): Term => ({ ...member.notifiers[at], ...this.#faultsOf(member) });
@@ -191,7 +197,8 @@ class Builder {
   }
 
   #addPriorities(id: string, members: readonly Member[]): void {
-    // A negative score bans a node, while keepalived's priority never falls below 1.
+    // A negative score bans a node, while keepalived's priority never falls below 1. So all scores are raised until no
+    // combination of weights takes one below 1.
     const lowest = ({ priority, tracks }: Member): number =>
       tracks.reduce((sum, track) => sum + Math.min(0, effectOf(track).score), priority);
     const offset = Math.max(0, ...members.map((member) => 1 - lowest(member)));
@@ -205,7 +212,9 @@ class Builder {
     }
   }
 
-  /** `place` restricts it to one member; empty for all. */
+  /**
+   * Adds the location rule for a tracked check. `place` restricts the rule to one member's node, and is empty for all.
+   */
   #addTrack(id: string, track: Track, attribute: string, place: readonly Term[]): void {
     const name = `${id}-tracks-${attribute}`;
     // "ne" also holds where the check has no result yet, so that a node that has just booted takes no address.

@@ -26,7 +26,7 @@ interface NodeFile {
   readonly findings: readonly ImportNote[];
 }
 
-/** Conditional lines let one file serve several nodes. */
+/** Reads the configuration as each node sees it. Conditional lines (`@NAME`) let one file serve several nodes. */
 async function readNodes(request: KeepalivedRequest, local: LocalHost & KeepalivedMachine): Promise<NodeFile[]> {
   const { file, peers } = request;
   const self = request.node ?? shortName(local.hostName);
@@ -34,7 +34,7 @@ async function readNodes(request: KeepalivedRequest, local: LocalHost & Keepaliv
   const names = new Set([self, ...peers.keys(), ...configIdsOf(file.text)]);
 
   const nodes: NodeFile[] = [];
-  // The set grows by the names in included files.
+  // `names` grows during the loop, by the node names that included files mention.
   for (const node of names) {
     const isCopy = peers.has(node);
     const included = async (pattern: string, isRelative: boolean) => {
@@ -55,7 +55,7 @@ async function readNodes(request: KeepalivedRequest, local: LocalHost & Keepaliv
   return nodes;
 }
 
-/** Each line once, in the order of its file. The name of the first file is left out. */
+/** The findings of all nodes, each once, in the order of its file. Those of the imported file `path` name no file. */
 function mergedFindings(nodes: readonly NodeFile[], path: string): ImportNote[] {
   const distinct = new Map(
     nodes.flatMap(({ findings }) => findings).map((finding) => [JSON.stringify(finding), finding]),
@@ -76,7 +76,10 @@ function addressesKey({ addresses }: Router): string {
   return addresses.map(({ address }) => address).join(" ");
 }
 
-/** The smallest difference that keeps the preferred node, so that any weighted check moves the addresses. */
+/**
+ * The router assumed for the nodes whose files were not read. Its priority differs by 1, the smallest difference that
+ * keeps the preferred node, so that any weighted check moves the addresses.
+ */
 function assumedPeer(router: Router): Member {
   const priority = router.priority + (router.startsAsMaster || !router.preempts ? -1 : 1);
   return { ...router, node: undefined, priority };
@@ -87,7 +90,10 @@ function assumption(node: string, router: Router): ImportNote {
   return { text: router.name, ...changed(says) };
 }
 
-/** A weight only lowers a priority, and a backup with nopreempt takes nothing from a master with a lower one. */
+/**
+ * Warns if `nopreempt` makes weights useless: a weight only changes a priority, and a backup with nopreempt takes
+ * nothing from a master with a lower priority.
+ */
 function cancelledWeights(members: readonly [Member, ...Member[]]): ImportNote[] {
   const weighted = members.flatMap(({ tracks }) => tracks.filter(({ weight }) => weight !== 0));
   if (weighted.length === 0 || members.every(({ preempts }) => preempts)) return [];
@@ -99,7 +105,7 @@ function cancelledWeights(members: readonly [Member, ...Member[]]): ImportNote[]
   return [{ text: members[0].name, ...changed(`Warning: nopreempt cancels the weight of ${names}. ${effect}`) }];
 }
 
-/** Routers are the same if their addresses are: names and router ids may differ between the files. */
+/** Matches the routers of all nodes by their addresses, because names and router ids may differ between the files. */
 function matched(nodes: readonly NodeFile[]): { routers: [Member, ...Member[]][]; gaps: string[] } {
   const members = nodes.flatMap(({ node, routers }) => routers.map((router) => ({ ...sorted(router), node })));
   const routers: [Member, ...Member[]][] = [];
@@ -127,7 +133,9 @@ function matched(nodes: readonly NodeFile[]): { routers: [Member, ...Member[]][]
   return { routers, gaps };
 }
 
-/** With `keepalived --config-id`, the conditions do not name hosts. */
+/**
+ * The gap if the conditional lines do not name this machine. With `keepalived --config-id`, they need not name hosts.
+ */
 function unknownSelf({ file, node }: KeepalivedRequest, local: LocalHost): string[] {
   const ids = configIdsOf(file.text);
   const self = shortName(local.hostName);

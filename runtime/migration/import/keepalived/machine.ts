@@ -20,7 +20,7 @@ export interface FileAccess extends Account {
 }
 
 export interface ProgramFile extends FileAccess {
-  /** All above it. */
+  /** All directories above the file, up to the root. */
   readonly directories: readonly FileAccess[];
   /** Undefined for a binary or large file. */
   readonly text: string | undefined;
@@ -68,7 +68,7 @@ function accountOf(user: string, group?: string): Account | undefined {
   return account === undefined || gid === undefined ? undefined : { uid: account.uid, gid };
 }
 
-/** A shell pattern for the name of a file. Wildcards do not match a leading dot. */
+/** Converts a shell pattern for a file name to a regular expression. Wildcards do not match a leading dot. */
 function namePattern(pattern: string): RegExp {
   const source = pattern.replace(/\[!?[\w.-]+\]|[^\w]/g, (part) => {
     if (part.length > 1) return part.replace("[!", "[^");

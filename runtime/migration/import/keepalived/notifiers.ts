@@ -18,7 +18,7 @@ const PARAMETERS = {
   notify: "onChange",
 } as const;
 
-/** One for each user. keepalived passes 0 as the priority of a group. */
+/** One notifier for each user that runs scripts. For a group, `priority` is 0, which is what keepalived passes. */
 export function notifiersOf({ words, block }: Statement, priority: number, context: CheckContext): Notifier[] {
   const { report } = context;
   const subject = shellWords(words[0] === "vrrp_instance" ? "INSTANCE" : "GROUP", words[1] ?? "");

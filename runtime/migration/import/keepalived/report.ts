@@ -1,5 +1,5 @@
-// The verdict for each statement of a keepalived.conf. A statement that no conversion has claimed is judged by its
-// keyword, and never counts as converted.
+// Collects the verdict for each statement of a keepalived.conf. A statement that no conversion has judged gets a
+// verdict by its keyword, and never counts as converted.
 
 import { changed, type ImportNote, type Judgement, unneeded, unsupported } from "../findings.ts";
 import type { Statement } from "./statements.ts";
@@ -60,7 +60,7 @@ const BY_KEYWORD: readonly (readonly [RegExp, Judgement])[] = [
   ],
 ];
 
-/** Their arguments may have a password. */
+/** Keywords whose arguments may contain a password, and are left out of the report. */
 const HAS_SECRET = /^(auth_pass|password|script|notify\w*|misc_path|process|path)$/;
 
 function textOf({ words }: Statement): string {
@@ -81,7 +81,10 @@ export class Report {
     if (statement !== undefined) this.#judgements.set(statement, judgement);
   }
 
-  /** For a block whose statements are converted one by one. It gets a line in the report only if it is judged. */
+  /**
+   * Marks blocks whose statements are converted one by one. Such a block gets a line in the report only if it is
+   * judged.
+   */
   enter(...statements: readonly Statement[]): void {
     for (const statement of statements) this.#entered.add(statement);
   }

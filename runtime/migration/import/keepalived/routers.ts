@@ -19,7 +19,7 @@ export interface Router {
   readonly addresses: readonly Address[];
   readonly priority: number;
   readonly startsAsMaster: boolean;
-  /** It takes the addresses from a node with a lower priority. */
+  /** Whether it takes the addresses from a node with a lower priority. */
   readonly preempts: boolean;
   readonly tracks: readonly Track[];
   readonly notifiers: readonly Notifier[];
@@ -67,6 +67,7 @@ function addressesOf({ block }: Statement, { report, defaultDevice }: Context): 
   });
 }
 
+/** Reads one `vrrp_instance`. For `allowsWeights` and `members`, see `Checks.tracksOf`. */
 function instanceOf(
   statement: Statement,
   context: Context,
@@ -109,7 +110,7 @@ function instanceOf(
   };
 }
 
-/** Takes the group's members out of `instances`. */
+/** Reads a `vrrp_sync_group` as one router, and removes its members from `instances`. Empty if it has no members. */
 function groupOf(statement: Statement, instances: Set<Statement>, context: Context): Router[] {
   const { report, checks } = context;
   const { words, block } = statement;
@@ -147,7 +148,10 @@ function hasKeyword(statements: readonly Statement[], keyword: RegExp): boolean 
   return statements.some(({ words, block }) => keyword.test(words[0] ?? "") || hasKeyword(block, keyword));
 }
 
-/** Many files have kept the mail settings of the sample configuration, without asking for any mail. */
+/**
+ * Reports mail settings as unneeded if nothing sends mail. Many files have merely kept those of the sample
+ * configuration.
+ */
 function judgeUnusedMail(statements: readonly Statement[], report: Report): void {
   if (hasKeyword(statements, /^(smtp_alert|virtual_server)/)) return;
 

@@ -25,9 +25,9 @@ export interface Script {
 }
 
 export interface JudgedScript {
-  /** Absent if it is left out. */
+  /** Absent if the script is left out. */
   readonly script?: Script;
-  /** Undefined for a plain conversion. */
+  /** The verdict for the report. Undefined if the script is converted without a remark. */
   readonly judgement: Judgement | undefined;
 }
 
@@ -51,6 +51,7 @@ function mayExecute({ mode, uid, gid }: FileAccess, account: Account): boolean {
   return (mode & bits) !== 0;
 }
 
+/** Whether a user other than root can change a file or directory. A sticky directory may be writable. */
 function othersMayChange({ mode, uid, gid, isFile }: FileAccess): boolean {
   const isWritable = (mode & MODE.otherWrite) !== 0 || ((mode & MODE.groupWrite) !== 0 && gid !== 0);
   return uid !== 0 || (isWritable && (isFile || (mode & MODE.sticky) === 0));
@@ -71,7 +72,7 @@ function refusalOf(file: ProgramFile, account: Account, { isSecure, machine }: S
   return insecure && `it is insecure, since a user other than root can change ${insecure.path}`;
 }
 
-/** A heuristic on the text of scripts. The name or pid of keepalived may be in a variable. */
+/** Guesses from a script's text whether it stops keepalived. The name or pid of keepalived may be in a variable. */
 function stopsKeepalived(text: string): boolean {
   const lines = text.split("\n").filter((line) => !/^\s*#/.test(line));
   const naming = lines.filter((line) => DAEMON.test(line));
@@ -92,7 +93,10 @@ function remarkOn(words: readonly string[], file: ProgramFile, { machine }: Scri
   return hasOperator ? taken("The shell operators are plain arguments, as in keepalived.") : undefined;
 }
 
-/** keepalived runs a program without a shell. Only a redirection such as `</dev/tcp/HOST/PORT` gets one. */
+/**
+ * Converts the command of a script. keepalived runs a program without a shell; only a redirection such as
+ * `</dev/tcp/HOST/PORT` gets a shell.
+ */
 function judgeCommand(text: string, account: Account, rules: ScriptRules): JudgedScript {
   const { machine, isSecure } = rules;
   const words = (text.match(ARGUMENT) ?? []).map(unquoted);
@@ -122,13 +126,14 @@ function judgeCommand(text: string, account: Account, rules: ScriptRules): Judge
   const refusal = refusalOf(found.file, account, rules);
   if (refusal !== undefined) return leftOut(refusal);
 
-  // Only the target of a link was judged, and another user might replace the link.
+  // With script security, use the target of a link: only the target was checked, and another user might replace the
+  // link.
   const path = isSecure ? found.file.path : found.path;
   const command = shellWords(SYSTEM_PATH.includes(dirname(found.path)) ? program : path, ...args);
   return { script: { command }, judgement: remarkOn(words, found.file, rules) };
 }
 
-/** `owner`: the user and group that the script names, if any. */
+/** Converts a script, unless keepalived would not run it. `owner` has the user and group that it names, if any. */
 export function judgeScript(text: string, owner: readonly string[], rules: ScriptRules): JudgedScript {
   const { machine, defaultUser, isSecure } = rules;
   const fallback = isSecure || machine.accountOf(SCRIPT_USER) !== undefined ? SCRIPT_USER : "root";

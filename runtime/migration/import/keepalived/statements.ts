@@ -122,6 +122,7 @@ class Preprocessor {
     return rest;
   }
 
+  /** Records the parameter if the line defines one (`$NAME=VALUE`), and returns whether it does. */
   #define(line: string, place: Place): boolean {
     const [, name, value = ""] = DEFINITION.exec(line) ?? [];
     if (name === undefined) return false;
@@ -148,7 +149,7 @@ class Preprocessor {
   }
 
   async #include(line: string, place: Place): Promise<void> {
-    // Not from the words, since a pattern may have braces.
+    // The pattern is taken from the raw line, because splitting into words would break it at a brace.
     const pattern = unquoted(line.trim().split(/\s+/)[1] ?? "");
     if (/[{}]|[*?[].*\//.test(pattern))
       throw placeError(
@@ -172,7 +173,9 @@ class Preprocessor {
   }
 }
 
-/** A block opens for the statement before it, also on the next line. */
+/**
+ * Nests the lines by their braces. A block belongs to the statement before it, even if its brace is on the next line.
+ */
 function nested(lines: readonly Line[]): Statement[] {
   const top: Statement[] = [];
   const open: Statement[] = [];
@@ -208,7 +211,7 @@ export async function parseStatements(file: SourceFile, reader: Reader): Promise
   return nested(preprocessor.lines);
 }
 
-/** The last one wins. */
+/** The last statement with one of these keywords. It overrides earlier ones. */
 export function statementNamed(block: readonly Statement[], ...keywords: readonly string[]): Statement | undefined {
   return statementsNamed(block, ...keywords).at(-1);
 }

@@ -18,31 +18,32 @@ import type { FailoverInput } from "./failover.ts";
 
 const hasMeta = (name: string) => (resource: ConfiguredResource) => isTrue(resource.meta.get(name));
 
-/** Each text follows the ids of the resources that it applies to. */
-const OF_RESOURCES: readonly (readonly [code: string, applies: (one: ConfiguredResource) => boolean, text: string])[] =
+/**
+ * The differences that concern resources. In the report, each text follows the ids of the resources that it applies to.
+ */
+const OF_RESOURCES: readonly (readonly [
+  code: string,
+  applies: (resource: ConfiguredResource) => boolean,
+  text: string,
+])[] = [
   [
-    [
-      "fence-proof",
-      (one) => isFenceDevice(one) && one.config.attributes["type"] !== WATCHDOG,
-      'A fence succeeds only when the power was then read as "off" and the node is silent. "systole fencing" tests that.',
-    ],
-    [
-      "live-migration",
-      hasMeta("allow-migrate"),
-      "A live migration is completed even if the decision changes meanwhile.",
-    ],
-    [
-      "promotion",
-      hasMeta("promotable"),
-      "After a change of parameters, the demote gets those of the start, and a demoted instance is restarted too.",
-    ],
-    ["notifications", hasMeta("notify"), "Each notification is sent once, and those of a fence are completed first."],
-    [
-      "retries",
-      (one) => !isFenceDevice(one),
-      "An operation that keeps failing is retried with backoff, and a cleanup restarts nothing that is healthy.",
-    ],
-  ];
+    "fence-proof",
+    (resource) => isFenceDevice(resource) && resource.config.attributes["type"] !== WATCHDOG,
+    'A fence succeeds only when the power was then read as "off" and the node is silent. "systole fencing" tests that.',
+  ],
+  ["live-migration", hasMeta("allow-migrate"), "A live migration is completed even if the decision changes meanwhile."],
+  [
+    "promotion",
+    hasMeta("promotable"),
+    "After a change of parameters, the demote gets those of the start, and a demoted instance is restarted too.",
+  ],
+  ["notifications", hasMeta("notify"), "Each notification is sent once, and those of a fence are completed first."],
+  [
+    "retries",
+    (resource) => !isFenceDevice(resource),
+    "An operation that keeps failing is retried with backoff, and a cleanup restarts nothing that is healthy.",
+  ],
+];
 
 function detection({ nodeFile, corosync }: FailoverInput): MigrationNote[] {
   const { detectionTimeoutMs, transport } = nodeFile;

@@ -1,5 +1,5 @@
-// Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when
-// each node is lost.
+// Checks the conversion of a Pacemaker cluster before anything is changed: what blocks the migration, what will behave
+// differently, and what happens when each node is lost.
 
 import { readServices, type Services, serviceId } from "../../../advice/forecast/services.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
@@ -52,12 +52,12 @@ export interface LossReport extends FailoverVerdict, PlanComparison {
 /** As `systole migrate check --json` prints it. It has no secrets. */
 export interface CheckReport {
   readonly canMigrate: boolean;
-  /** All but the CIB was seen only on this node. */
+  /** The node that has run the check. Everything but the CIB was read only there. */
   readonly node: string;
   readonly nodes: readonly string[];
   readonly mode: FailoverMode;
   readonly findings: readonly MigrationNote[];
-  /** Without maintenance, and without a loss. */
+  /** The plans for the present state, as if maintenance were off. */
   readonly now: PlanComparison;
   readonly losses: readonly LossReport[];
 }
@@ -73,11 +73,14 @@ function withoutMaintenance(cib: Element, epochMs: number): Element {
   return withChildren(cib, [...draft.cib.children, ...childrenNamed(cib, "status")]);
 }
 
-/** Failed operations are not carried over, so what only they hold back would happen. */
+/**
+ * Reports resources that a failed operation blocks. Failed operations are not carried over, so Systole would recover
+ * those resources.
+ */
 function heldFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): MigrationNote[] {
-  const held = instances.filter(({ facts }) => facts.some(({ failed }) => failed?.recovery === "block"));
-  if (held.length === 0) return [];
-  const text = `Has failed and is blocked: ${someNames(held.map(({ id }) => id))}. Systole would recover it. Repair it, and run "crm_resource --cleanup".`;
+  const blocked = instances.filter(({ facts }) => facts.some(({ failed }) => failed?.recovery === "block"));
+  if (blocked.length === 0) return [];
+  const text = `Has failed and is blocked: ${someNames(blocked.map(({ id }) => id))}. Systole would recover it. Repair it, and run "crm_resource --cleanup".`;
   return [(wasInMaintenance ? difference : blocking)("failure-blocked", text)];
 }
 
@@ -109,7 +112,7 @@ async function tryPlans(cib: Element, lost: string | undefined, epochMs: number,
   }
 }
 
-/** A stop may follow only from the plan after the next. Clusters come to rest in far fewer. */
+/** How many plans in a row are simulated. A stop may appear only in a later plan; clusters settle in far fewer. */
 const MAX_SUCCESSIVE_PLANS = 5;
 
 /** What happens to services in a plan and in those that follow from it, such as "stop web (n1)". */
@@ -128,7 +131,10 @@ function serviceActions(first: Simulation, services: Services, epochMs: number):
   return [...actions];
 }
 
-/** The migration ends maintenance only if nothing then happens to a service. */
+/**
+ * Reports what Systole would do to services once maintenance ends. The migration ends maintenance only if that is
+ * nothing.
+ */
 function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversion): MigrationNote[] {
   if (actions.length === 0) return [];
 
@@ -137,7 +143,7 @@ function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversi
   return [wasInMaintenance ? difference("not-idle", plan) : blocking("not-idle", `${plan} ${remedy}`)];
 }
 
-/** The conversion has reported the problems that the survey has too. */
+/** The scheduler's problems, except those of the survey, which the conversion has reported already. */
 function planFindings({ schedule }: Simulation, survey: Survey): MigrationNote[] {
   const surveyed = new Set(survey.problems.map(({ text }) => text));
   return (schedule?.problems ?? [])
@@ -185,12 +191,12 @@ export async function checkMigration(
     losses.push({ node, ...verdict, down, ...shown(trial) });
 
     findings.push(...trial.findings);
-    // Without a mode, the conversion has said what is missing.
+    // With the mode "none", the conversion has already reported what is missing.
     if (!verdict.canFailOver && conversion.mode !== "none")
       findings.push(blocking("no-failover", `If ${node} is lost, nothing fails over. ${verdict.text}`));
   }
 
-  const distinct = [...new Map(withoutPasswords(findings, cib).map((one) => [one.text, one])).values()];
+  const distinct = [...new Map(withoutPasswords(findings, cib).map((finding) => [finding.text, finding])).values()];
   const { node } = survey;
   return {
     canMigrate: !distinct.some(isBlocking),

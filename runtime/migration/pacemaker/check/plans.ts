@@ -16,7 +16,7 @@ import { runPacemakerTool } from "../source/pacemaker-tools.ts";
 export type PacemakerPlanner = (cib: Element, lost: string | undefined) => Promise<Element>;
 
 export const planWithPacemaker: PacemakerPlanner = async (cib, lost) => {
-  // Only its owner can read it: a graph has the parameters of resources.
+  // Only the owner can read this directory. That matters, because a graph has the parameters of resources.
   const directory = await mkdtemp(join(tmpdir(), "systole-plan-"));
   try {
     const graph = join(directory, "graph.xml");
@@ -30,7 +30,7 @@ export const planWithPacemaker: PacemakerPlanner = async (cib, lost) => {
   }
 };
 
-/** Also plays the plan, so that `after` shows where the services end up. */
+/** Computes Systole's plan, and also simulates it, so that `after` shows where the services end up. */
 export function planWithSystole(cib: Element, lost: string | undefined, epochMs: number): Simulation {
   const tickets = { ticketsGranted: [], ticketsRevoked: [], ticketsStandby: [], ticketsActivated: [] };
   const nodes = { nodesUp: [], nodesDown: [], nodesFailed: lost === undefined ? [] : [lost] };
@@ -47,18 +47,18 @@ export function planWithSystole(cib: Element, lost: string | undefined, epochMs:
 
 export interface PlanDifference {
   readonly code: "only-pacemaker" | "only-systole" | "attributes" | "order" | "deadlock" | "slower";
-  /** It names no value of a parameter. */
+  /** For people. It never has the value of a parameter. */
   readonly text: string;
 }
 
-/** Without the attributes, which may be passwords. */
+/** Describes an operation without its attributes, which may be passwords. */
 function brief({ name, resource, node }: PlanOperation): string {
   return resource === "" ? `${name} of ${node}` : `${name} ${resource} on ${node}`;
 }
 
-function differingMeta(one: PlanOperation, other: PlanOperation): string[] {
-  const names = new Set([...one.meta.keys(), ...other.meta.keys()]);
-  return [...names].filter((name) => one.meta.get(name) !== other.meta.get(name)).sort();
+function differingMeta(first: PlanOperation, second: PlanOperation): string[] {
+  const names = new Set([...first.meta.keys(), ...second.meta.keys()]);
+  return [...names].filter((name) => first.meta.get(name) !== second.meta.get(name)).sort();
 }
 
 export function comparePlans(ofPacemaker: Element, ofSystole: Element): PlanDifference[] {

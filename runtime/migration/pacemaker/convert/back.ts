@@ -18,7 +18,10 @@ import { convertSecretsBack } from "./secrets.ts";
 import { clusterNodes } from "./state.ts";
 import { isSbdDevice, propertyText, WATCHDOG_TIMEOUT } from "./watchdog.ts";
 
-/** Exported agents still read their shared records. */
+/**
+ * Whether this is one of the `systole-*` records that only Systole reads. The shared records of resources are not,
+ * because exported agents still read them.
+ */
 function isOwnRecord({ name, attributes }: Element): boolean {
   const pairName = attributes["name"] ?? "";
   return name === "nvpair" && pairName.startsWith("systole-") && !pairName.startsWith(RECORD_PREFIX);
@@ -27,18 +30,21 @@ function isOwnRecord({ name, attributes }: Element): boolean {
 function dropOwnRecords(draft: Draft): void {
   const isOwnSet = ({ name, attributes, children }: Element): boolean =>
     /_(attributes|set)$/.test(name) && children.length === 0 && attributes["id"]?.startsWith("systole-") === true;
-  draft.rewrite((one) => (isOwnRecord(one) || isOwnSet(one) ? undefined : one));
+  draft.rewrite((part) => (isOwnRecord(part) || isOwnSet(part) ? undefined : part));
 }
 
-/** A device that the migration added has no counterpart: for diskless fencing, Pacemaker needs only the property. */
+/**
+ * Replaces Systole's watchdog devices by the sbd devices of `before`, Pacemaker's original CIB, and restores its
+ * properties. A device that the migration added is dropped: for diskless fencing, Pacemaker needs only the property.
+ */
 function restoreSbd(draft: Draft, before: Element): void {
   const hadWatchdog = watchdogUse(draft.cib, draft.moment) !== undefined;
   const originals = primitivesIn(configSection(before, "resources")).filter(isSbdDevice);
   const dropped = new Set<string | undefined>();
-  draft.rewrite((one) => {
-    const { id, type, rsc } = one.attributes;
-    if (one.name === "rsc_location" && dropped.has(rsc ?? "")) return undefined;
-    if (one.name !== "primitive" || type !== WATCHDOG) return one;
+  draft.rewrite((part) => {
+    const { id, type, rsc } = part.attributes;
+    if (part.name === "rsc_location" && dropped.has(rsc ?? "")) return undefined;
+    if (part.name !== "primitive" || type !== WATCHDOG) return part;
     const original = originals.find(({ attributes }) => attributes["id"] === id);
     if (original === undefined) dropped.add(id);
     return original;
@@ -93,7 +99,11 @@ function checkNodes(draft: Draft, before: Element): void {
   if (now !== then) draft.report(blocking("nodes-differ", text));
 }
 
-/** `cib`: with its status, and without redactions. `survey`: of the Pacemaker cluster that it was migrated from. */
+/**
+ * Converts the CIB for the return to Pacemaker.
+ * @param cib Systole's CIB, with its status and without redactions.
+ * @param survey The survey of the Pacemaker cluster that was migrated.
+ */
 export function convertBack(cib: Element, survey: Survey, epochMs = Date.now()): BackConversion {
   const before = surveyedCib(survey);
   const draft = new Draft(cib, epochMs);
@@ -110,7 +120,7 @@ export function convertBack(cib: Element, survey: Survey, epochMs = Date.now()):
   const agents = configuredPrimitives(draft.cib).flatMap(({ config }) => KINDS["resource-agent"].usedBy(config) ?? []);
   return {
     ...carriedState(cib),
-    // Pacemaker accepts no schema or feature set that is newer than its own.
+    // The root element is Pacemaker's original, because it accepts no schema or feature set that is newer than its own.
     cib: withChildren(before, draft.cib.children),
     secrets,
     agents: [...new Set(agents)].sort(),

@@ -19,7 +19,7 @@ import { convertSecrets } from "./secrets.ts";
 import { membershipFindings, stateFindings } from "./state.ts";
 import { checkDevices, convertWatchdog } from "./watchdog.ts";
 
-/** A finding about a parameter may quote its value. */
+/** Redacts the CIB's passwords from the findings. A finding about a parameter may quote its value. */
 export function withoutPasswords(findings: readonly MigrationNote[], cib: Element): MigrationNote[] {
   const passwords = createCibRedactor(childNamed(cib, "configuration") ?? cib, new Set()).secrets.filter(isDistinctive);
   return findings.map((finding) => ({

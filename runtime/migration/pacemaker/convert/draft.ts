@@ -11,7 +11,7 @@ import { localZone } from "../../../os/time-zone.ts";
 import { blocking, type MigrationNote } from "../types.ts";
 
 export class Draft {
-  /** Without a status. */
+  /** The CIB, without its status. */
   cib: Element;
   readonly moment: Moment;
   readonly findings: MigrationNote[] = [];
@@ -29,20 +29,20 @@ export class Draft {
     this.findings.push(...findings);
   }
 
-  /** A refusal becomes a blocking finding. */
+  /** Applies edits. A refusal becomes a blocking finding. */
   edit(result: EditResult): void {
     const edited = "refused" in result ? { reason: result.refused } : applyEdits(this.cib, result.edits);
     if ("cib" in edited) this.cib = edited.cib;
     else this.report(blocking("not-convertible", edited.reason));
   }
 
-  /** Undefined deletes the property, if it is set. */
+  /** Sets a cluster property, even one that Systole does not know. Undefined deletes the property, if it is set. */
   setProperty(name: string, value: string | undefined): void {
     const result = propertyEdits(this.cib, name, value, true);
     if (value !== undefined || !("refused" in result)) this.edit(result);
   }
 
-  /** Replaces each element below the root, innermost first. Undefined removes it. */
+  /** Replaces each element below the root by the result of `change`, innermost first. Undefined removes the element. */
   rewrite(change: (element: Element) => Element | undefined): void {
     const below = (parent: Element): Element =>
       withChildren(

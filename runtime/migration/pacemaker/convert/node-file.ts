@@ -26,7 +26,7 @@ export function surveyedCorosync({ corosyncConf }: Survey): CorosyncSettings {
   return corosyncSettings(parseCorosyncFile(corosyncConf), 0, false);
 }
 
-/** corosync.conf may list a node by its address alone. The CIB has its name. */
+/** The addresses of the nodes that corosync.conf lists without a name, by the name that the CIB has for them. */
 function addressesByName(corosync: CorosyncSettings, cib: Element): GivenAddresses {
   const entries = clusterNodes(cib).flatMap(({ id, name }) => {
     const listed = corosync.nodes.find((node) => `${node.id}` === id && node.name === undefined);
@@ -36,7 +36,10 @@ function addressesByName(corosync: CorosyncSettings, cib: Element): GivenAddress
   return new Map(entries);
 }
 
-/** Pacemaker runs an alert program from any directory, and Systole only from listed ones. */
+/**
+ * The `alertFolders` setting that the alerts need, if any. Pacemaker runs an alert program from any directory, and
+ * Systole only from listed ones.
+ */
 function alertFolders(draft: Draft): string[] | undefined {
   const added = childrenNamed(configSection(draft.cib, "alerts"), "alert")
     .map(({ attributes: { path = "" } }) => normalize(path))
@@ -65,12 +68,12 @@ export function checkedNodeFile(content: object): ConfigFile {
 
 function withChoices(imported: ConfigFile, { settings = [] }: Choices): object {
   const chooses = (key: string): boolean => settings.some(({ path }) => path[0] === "quorum" && path[1] === key);
-  // Each of the two replaces the rule by which Corosync broke a tie.
+  // An arbiter or two-node mode replaces the rule by which Corosync broke a tie.
   const replacesRule = chooses("arbiter") || chooses("twoNode");
   return withSettings(replacesRule ? { ...imported, quorum: undefined } : imported, settings);
 }
 
-/** Undefined if a finding blocks. */
+/** Returns the node's configuration. Undefined if none can be made; a blocking finding then says why. */
 export async function convertNodeFile(
   draft: Draft,
   survey: Survey,
@@ -82,7 +85,7 @@ export async function convertNodeFile(
     const request = { keepsTransport: choices.keepsCorosync === true, node: survey.node, addresses, out: NODE_FILE };
     const { findings, gaps, content } = await importCorosync(survey.corosyncConf, request, local);
 
-    // quorum.ts judges the quorum device.
+    // The quorum device is left out here, because quorum.ts reports on it.
     const devices = parseCorosyncFile(survey.corosyncConf).openings.filter(({ path }) => path === "quorum.device");
     const deviceLines = devices.map(({ line }) => line);
     const lost = findings.filter(({ verdict, line = 0 }) => verdict === "unsupported" && !deviceLines.includes(line));

@@ -1,4 +1,5 @@
-// Judges what `cib verify` has found on this machine: what would not run or not fence blocks the migration.
+// Turns the problems that `cib verify` has found on this machine into findings of the migration. A resource that would
+// not run, or a device that would not fence, blocks the migration.
 
 import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -19,7 +20,7 @@ import type { Draft } from "./draft.ts";
 
 type SurveyGap = Survey["problems"][number];
 
-/** The conversion deals with these. */
+/** Codes of problems that the conversion resolves or reports itself. */
 const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device", SHORT_TIMEOUT]);
 const MISSING: ReadonlySet<string> = new Set(["plugin-missing", "program-missing"]);
 
@@ -44,10 +45,12 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
   const judge = ({ severity, code, element, id = "", text }: SurveyGap): MigrationNote[] => {
     const primitive = element === "primitive" ? primitives.get(id) : undefined;
     const agent = primitive?.config.attributes ?? {};
+    // Skip what the conversion takes care of: those codes, watchdog devices, and the directories of alert programs.
     const isAllowedNow = element === "alert" && code === "program-missing" && needsAlertFolder(surveyed, id);
     if (CONVERTED.has(code) || agent["type"] === WATCHDOG || isAllowedNow) return [];
 
     const named = id === "" ? text : `${id}: ${text}`;
+    // Some agents work without Pacemaker only while Corosync keeps running.
     if (needsPacemaker(agent) !== undefined && needsPacemaker(agent, "corosync") === undefined)
       return choices.keepsCorosync ? [] : [blocking(code, `${named} Add --transport corosync.`)];
 
@@ -56,6 +59,7 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
       return [blocking(code, text + takeover)];
     }
 
+    // A missing agent or program blocks only if this node may need it.
     const isNeeded = primitive !== undefined && (isFenceDevice(primitive) || runsOn(surveyed, survey.node, id));
     const blocks = severity === "error" || code === "agent-unsupported" || (MISSING.has(code) && isNeeded);
     return [blocks ? blocking(code, named) : remark(code, named)];

@@ -24,6 +24,7 @@ function fencingMode(draft: Draft): FailoverMode {
   return use.disk === undefined ? "watchdog" : "watchdog-disk";
 }
 
+/** The ways in which the converted cluster can break a tie between two halves. */
 interface Ties {
   readonly hasArbiter: boolean;
   readonly isTwoNode: boolean;
@@ -39,7 +40,7 @@ function tiesOf({ quorum }: ConfigFile, corosync: CorosyncSettings, { keepsCoros
   };
 }
 
-/** Why one of two nodes could not continue alone. */
+/** The blocking finding if one of two nodes could not continue alone; otherwise undefined. */
 function pairObstacle(mode: FailoverMode, ties: Ties, corosync: CorosyncSettings) {
   if (ties.hasArbiter) return undefined;
   if (mode === "watchdog") {
@@ -55,7 +56,10 @@ function pairObstacle(mode: FailoverMode, ties: Ties, corosync: CorosyncSettings
   return blocking("quorum-choice", text);
 }
 
-/** Before two_node existed, pairs ignored the loss of quorum instead. */
+/**
+ * Converts no-quorum-policy=ignore in a cluster of two nodes to two-node mode. Before Corosync had `two_node`, such
+ * clusters ignored the loss of quorum instead.
+ */
 function withIgnoredQuorum(draft: Draft, nodeFile: ConfigFile, mode: FailoverMode, choices: Choices): ConfigFile {
   if (nodeFile.nodes.length !== 2 || draft.properties.noQuorumPolicy !== "ignore" || mode === "majority")
     return nodeFile;

@@ -14,11 +14,15 @@ import { activeResources } from "../../../services/controller/status/history.ts"
 import { configuredPrimitives } from "../source/primitives.ts";
 import { blocking, difference, type MigrationNote } from "../types.ts";
 
+/** The remote and guest nodes, without the replicas of bundles. */
 function machinesOf(cib: Element): RemoteNode[] {
   return [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
 }
 
-/** A replica needs no step by hand: the next start of its container brings the right daemon. */
+/**
+ * Blocks on bundles that run a resource inside, and are not stopped. Their replicas need no manual step afterwards: the
+ * next start of a container brings the right daemon. `disable` is the command that stops a bundle.
+ */
 function bundleFindings(cib: Element, problem: string, disable: string): MigrationNote[] {
   const replicas = [...remoteNodes(cib).values()].filter(({ kind }) => kind === "bundle");
   return [...groupBy(replicas, switchOf)].flatMap(([bundle, nodes]) => {
@@ -28,7 +32,9 @@ function bundleFindings(cib: Element, problem: string, disable: string): Migrati
   });
 }
 
-/** The resource that keeps the node down while it is disabled. */
+/**
+ * The id of the resource to disable in order to keep the node down: its bundle, its virtual machine or its connection.
+ */
 function switchOf({ name, host, bundle }: RemoteNode): string {
   return bundle ?? host ?? name;
 }
@@ -40,8 +46,8 @@ function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
   if (active.length > 0) return `runs ${active.join(", ")}`;
   if (isInMembership(membership)) return "is connected";
 
-  const resources = configuredPrimitives(cib).flatMap((one) => [one, topOf(one)]);
-  const role = resources.find((one) => one.id === switchOf(node))?.meta.get("target-role");
+  const resources = configuredPrimitives(cib).flatMap((resource) => [resource, topOf(resource)]);
+  const role = resources.find((resource) => resource.id === switchOf(node))?.meta.get("target-role");
   return sameText(role, "Stopped") ? undefined : "may connect at any time";
 }
 

@@ -10,8 +10,8 @@ import { blocking, type CarriedSecret, note, type Survey } from "../types.ts";
 import type { Draft } from "./draft.ts";
 
 /**
- * Changes the values of the parameters that only one primitive has. Pacemaker reads a shared one from another file for
- * each resource.
+ * Changes the values of the parameters that belong to one primitive only. A parameter that is shared by `id-ref` is
+ * skipped, because Pacemaker reads its secret from a different file for each resource.
  */
 function mapOwnParameters(draft: Draft, change: (resource: string, parameter: string, value: string) => string): void {
   const shared = new Set(subtree(draft.cib).flatMap(({ attributes }) => attributes["id-ref"] ?? []));
@@ -29,7 +29,7 @@ function mapOwnParameters(draft: Draft, change: (resource: string, parameter: st
   });
 }
 
-/** The cluster distributes its secrets to new nodes, and they outlive Pacemaker's package. */
+/** Replaces Pacemaker's secrets by secrets of the cluster, which reach new nodes and outlive Pacemaker's package. */
 export function convertSecrets(draft: Draft, survey: Survey): CarriedSecret[] {
   const secrets = new Map<string, CarriedSecret>();
   mapOwnParameters(draft, (resource, parameter, value) => {
@@ -54,7 +54,8 @@ export function convertSecretsBack(draft: Draft): CarriedSecret[] {
   mapOwnParameters(draft, (resource, parameter, value) => {
     const name = referencedSecret(value);
     const key = `${resource}/${parameter}`;
-    // A parameter has one file, whatever its rules.
+    // Pacemaker has one file for each parameter. If rules give a parameter several secrets, only the first is
+    // converted.
     if (name === undefined || (secrets.get(key)?.name ?? name) !== name) return value;
     secrets.set(key, { name, resource, parameter });
     return PACEMAKER_SECRET;

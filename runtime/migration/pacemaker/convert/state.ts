@@ -16,7 +16,7 @@ export interface ClusterNode {
   readonly name: string;
 }
 
-/** Without remote nodes. */
+/** The nodes of the CIB, without remote nodes. */
 export function clusterNodes(cib: Element): ClusterNode[] {
   return configuredNodes(cib)
     .filter(({ attributes }) => attributes["type"] !== "remote")
@@ -27,7 +27,10 @@ export function ticketStateEdits(tickets: readonly CarriedTicket[]): CibEdit[] {
   return tickets.map(({ id, attributes }) => ({ edit: "set", path: ticketPath(id), attributes }));
 }
 
-/** A node that misses the migration would return with Pacemaker, and run services that Systole runs too. */
+/**
+ * Blocks the migration unless Pacemaker has quorum and all nodes online. A node that misses the migration would return
+ * with Pacemaker, and run services that Systole runs too.
+ */
 export function membershipFindings(cib: Element, lost: readonly string[] = []): MigrationNote[] {
   const leaving = transientAttributes(cib)
     .filter(({ name, value }) => (name === "shutdown" || name === "terminate") && !/^(0|false|)$/.test(value))

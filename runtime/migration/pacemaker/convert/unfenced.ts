@@ -1,4 +1,5 @@
-// Converts a cluster without fencing to the unfenced mode, and words the choice for a pair that has made none.
+// Converts a cluster without fencing to the unfenced mode. For two nodes whose operator has not chosen how they fail
+// over, it lists the choices.
 
 import { FAILOVER_CHOICES } from "../../../client/cluster/failover-choices.ts";
 import { formatStateful, statefulResources, unfencedEdits, unfencedObstacle } from "../../../model/unfenced.ts";

@@ -15,12 +15,12 @@ import type { Draft } from "./draft.ts";
 
 export const WATCHDOG_TIMEOUT = "stonith-watchdog-timeout";
 
-/** By the type of a device that sends messages through sbd's disks: its parameter for them. */
+/** The fence agents that send messages through sbd's disks, each with the name of its parameter for the disks. */
 const DISK_PARAMETERS: ReadonlyMap<string, string> = new Map([
   ["fence_sbd", "devices"],
   ["external/sbd", "sbd_device"],
 ]);
-/** The others address the agent that is replaced. */
+/** The parameters that the new device keeps. All others belong to the agent that is replaced. */
 const KEPT_PARAMETERS = ["pcmk_host_list", "pcmk_delay_base", "pcmk_delay_max"];
 
 export function isSbdDevice({ name, attributes: { class: agentClass, type = "" } }: Element): boolean {
@@ -33,7 +33,8 @@ export function propertyText({ values }: Properties, name: string): string | und
 }
 
 /**
- * 0 without diskless fencing. Source: Pacemaker Explained; a negative value stands for twice the watchdog's timeout.
+ * Pacemaker's timeout for diskless fencing, or 0 without that. A negative value of the property stands for twice the
+ * watchdog's timeout. Source: Pacemaker Explained.
  */
 function disklessTimeoutMs(properties: Properties, sbd: SbdSettings): number {
   const isDerived = isNegative(propertyText(properties, WATCHDOG_TIMEOUT));
@@ -51,7 +52,9 @@ function disksOf(draft: Draft, device: ConfiguredResource, sbd: SbdSettings): re
   return own.length > 0 ? own : sbd.disks;
 }
 
-/** The device keeps its id, so that constraints and fencing levels still name it. */
+/**
+ * Turns an sbd device into a watchdog device. It keeps its id, so that constraints and fencing levels still name it.
+ */
 function replaceDevice(draft: Draft, device: ConfiguredResource, disk: string | undefined): void {
   const newId = idMaker(draft.cib);
   const kept = [...parametersOf(draft, device)].filter(([name]) => KEPT_PARAMETERS.includes(name));
@@ -60,10 +63,10 @@ function replaceDevice(draft: Draft, device: ConfiguredResource, disk: string | 
   );
   const set = element("instance_attributes", { id: newId(`${device.id}-parameters`) }, pairs);
 
-  draft.rewrite((one) => {
-    if (!isSbdDevice(one) || one.attributes["id"] !== device.id) return one;
-    const others = one.children.filter((child) => !childrenNamed(one, "instance_attributes").includes(child));
-    return withChildren(withAttributes(one, { type: WATCHDOG }), pairs.length > 0 ? [set, ...others] : others);
+  draft.rewrite((part) => {
+    if (!isSbdDevice(part) || part.attributes["id"] !== device.id) return part;
+    const others = part.children.filter((child) => !childrenNamed(part, "instance_attributes").includes(child));
+    return withChildren(withAttributes(part, { type: WATCHDOG }), pairs.length > 0 ? [set, ...others] : others);
   });
 }
 
@@ -71,7 +74,8 @@ function replaceSbdDevices(draft: Draft, sbd: SbdSettings): void {
   const devices = fenceDevicesOf(configurationAt(draft.cib, draft.moment)).filter(({ config }) => isSbdDevice(config));
   const withDisks = devices.filter(({ config }) => config.attributes["type"] !== PACEMAKER_WATCHDOG);
   const lists = withDisks.filter((device) => !isDisabled(device)).map((device) => disksOf(draft, device, sbd));
-  const [disk, ...others] = (lists[0] ?? []).filter((one) => lists.every((list) => list.includes(one)));
+  // Systole uses one disk: the first that all enabled devices have in common.
+  const [disk, ...others] = (lists[0] ?? []).filter((candidate) => lists.every((list) => list.includes(candidate)));
 
   if (lists.length > 0 && disk === undefined) {
     const ids = withDisks.map(({ id }) => id).join(", ");
@@ -115,7 +119,7 @@ export function convertWatchdog(
   timing: WatchdogTiming,
 ): string | undefined {
   const disklessMs = disklessTimeoutMs(draft.properties, sbd);
-  // Pacemaker sets it while sbd runs, and nothing here would keep it true.
+  // Pacemaker maintains this property while sbd runs. Under Systole, nothing would keep it up to date.
   draft.setProperty("have-watchdog", undefined);
   if (choices.watchdog !== undefined) draft.setProperty("stonith-enabled", "true");
   replaceSbdDevices(draft, sbd);
@@ -139,7 +143,7 @@ export function convertWatchdog(
   return device;
 }
 
-/** Neither is opened: that would arm the watchdog. */
+/** Checks that the watchdog and the shared disk exist. Neither is opened: that would arm the watchdog. */
 export function checkDevices(draft: Draft, watchdog: string, hasFile: (path: string) => boolean): void {
   if (watchdog === "/dev/null" || !hasFile(watchdog)) {
     const text = `This machine has no watchdog at ${watchdog}. Load a driver such as softdog, and name its device with --watchdog.`;

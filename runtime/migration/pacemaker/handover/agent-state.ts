@@ -1,5 +1,5 @@
-// The state by which Systole's agents find their running services. Exported for Pacemaker, each keeps it in a directory
-// of its own.
+// Copies the state by which Systole's agents find their running services. A node keeps it in its state directory, while
+// an agent that is exported for Pacemaker keeps it in a separate directory.
 
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { instanceFileName, openStateStore } from "../../../plugin-host/agent-ope
 import { configuredPrimitives } from "../source/primitives.ts";
 import { PACEMAKER_DIRECTORY } from "./pacemaker.ts";
 
-/** Of the resources that use one of Systole's agents. */
+/** The agent's name by resource id, for the resources that use one of Systole's agents. */
 export function agentsById(cib: Element): ReadonlyMap<string, string> {
   const entries = configuredPrimitives(cib).flatMap(({ id, config }) => {
     const agent = KINDS["resource-agent"].usedBy(config);

@@ -1,5 +1,6 @@
-// The return from Systole to Pacemaker on this node: its check, and the two managers in their roles.
-// Until Systole has the services, Pacemaker's own configuration is still the right one, and nothing is converted.
+// The return from Systole to Pacemaker on this node: the check before it, and the `Source` and `Target` (managers.ts)
+// on which sequence.ts runs its steps. If the migration is undone before Systole has the services, Pacemaker's own
+// configuration is still the right one, and nothing is converted.
 
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -54,9 +55,14 @@ import { hasUnit, systemctl, until } from "./units.ts";
 
 const RETIRED = "retired-";
 const EXPORT_DIRECTORY = `${AGENT_DIRECTORIES[0]}/systole`;
+/** An empty snapshot. */
 const NOTHING: Snapshot = { bootId: "", digest: "", attributes: [], tickets: [], secrets: [] };
 
-/** This node's own check. `earlier`: the journal of the migration. @throws SystoleError `migration-blocked` */
+/**
+ * Checks on this node that the cluster can return, and makes the journal of the return. `earlier` is the journal of the
+ * migration.
+ * @throws SystoleError `migration-blocked`
+ */
 export async function checkBack(
   local: LocalNode,
   earlier: Journal | undefined,
@@ -93,7 +99,10 @@ export async function checkBack(
   return { journal, findings };
 }
 
-/** While Pacemaker is stopped, only Systole knows where the services and the other nodes are. */
+/**
+ * Starts Systole again, if the migration had started it and the return has not taken its snapshot yet. While Pacemaker
+ * is stopped, only Systole knows where the services and the other nodes are.
+ */
 export async function reviveSystole(local: LocalNode, { done, forward }: Journal): Promise<void> {
   if (hasReached(forward?.done ?? "checked", "started") && !hasReached(done, "frozen")) await local.start();
 }
@@ -198,7 +207,7 @@ function retiredName(): string {
   return `${RETIRED}${new Date().toISOString().replace(/[-:]/g, "")}`;
 }
 
-/** Moves the files of a manager where it does not read them. Nothing is deleted. */
+/** Moves the files of a cluster manager to a directory where the manager does not read them. Nothing is deleted. */
 function retire(directory: string, into: string): void {
   const entries = existsSync(directory) ? readdirSync(directory).filter((name) => !name.startsWith(RETIRED)) : [];
   if (entries.length === 0) return;
@@ -223,7 +232,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal, lost: readon
     async install() {
       const cib = await servicesCib(local, journal);
       if (cib === undefined || isPacemakerRunning()) return;
-      // With its old configuration, Pacemaker would manage the services too.
+      // Set Pacemaker's old configuration aside. With it, Pacemaker would manage the services too.
       retire(CIB_DIRECTORY, join(PACEMAKER_DIRECTORY, `cib.${retiredName()}`));
     },
     start,
@@ -233,7 +242,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal, lost: readon
       const configuration = cibXml === undefined ? undefined : childNamed(parseXml(cibXml), "configuration");
       if (configuration === undefined) return;
       await idleCib(nodes);
-      // After --replace, Pacemaker 2.1.5 may hold an election while it probes the services.
+      // Not --replace: after that, Pacemaker 2.1.5 may hold an election while it probes the services.
       await runTool("cibadmin", ["--modify", "--scope", "configuration", "--xml-pipe"], {
         input: formatXml(configuration),
       });
@@ -279,7 +288,7 @@ async function carry(
   if (states.length > 0) await runTool("cibadmin", ["--modify", "--scope", "status", "--xml-pipe"], { input: status });
 
   await until("Pacemaker has not recorded the attributes", async () => {
-    const recorded = carriedState(await awaitCib()).attributes.filter((one) => one.node === node);
-    return attributes.every(({ name }) => recorded.some((one) => one.name === name));
+    const recorded = carriedState(await awaitCib()).attributes.filter((attribute) => attribute.node === node);
+    return attributes.every(({ name }) => recorded.some((attribute) => attribute.name === name));
   });
 }

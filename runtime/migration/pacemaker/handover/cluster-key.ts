@@ -17,7 +17,8 @@ const KEY_BYTES = 32;
 const MIN_AUTHKEY_BYTES = 128;
 
 /**
- * A key file that the operator has put in place comes first. @throws SystoleError `migration-blocked` without any key
+ * The cluster key: the key file that the operator has put in place, or else a key derived from Corosync's.
+ * @throws SystoleError `migration-blocked` if there is neither
  */
 export function clusterKey(corosyncConf: string): Uint8Array {
   if (existsSync(KEY_FILE)) return readKeyFile(KEY_FILE);

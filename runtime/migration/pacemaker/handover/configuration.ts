@@ -15,7 +15,7 @@ import type { Snapshot } from "./journal.ts";
 import type { Manager } from "./managers.ts";
 import { sightingsIn } from "./sightings.ts";
 
-/** The managers write these themselves, also in maintenance. */
+/** Values that the cluster managers write themselves, even in maintenance. */
 const BOOKKEEPING = /^(systole-|dc-version$|have-watchdog$|last-lrm-refresh$)/;
 
 export function isInMaintenance(cib: Element): boolean {
@@ -26,7 +26,7 @@ export function resourceIds(cib: Element): string[] {
   return (configSection(cib, "resources")?.children ?? []).flatMap(({ attributes }) => attributes["id"] ?? []);
 }
 
-/** Sorted, so that all nodes agree on the first. */
+/** The node names. They are sorted, so that all nodes agree on which is the first. */
 export function nodeNames(cib: Element): string[] {
   return clusterNodes(cib)
     .map(({ name }) => name)
@@ -37,7 +37,7 @@ export function digestOf(text: string): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }
 
-/** Changes with what an operator changes. */
+/** A digest of the configuration without `BOOKKEEPING`, so that only an operator's change alters it. */
 function configurationDigest(cib: Element): string {
   const strip = (part: Element): Element => {
     const children = part.children.map(strip);
@@ -55,13 +55,14 @@ interface Converted extends CarriedState {
   readonly secrets: readonly CarriedSecret[];
 }
 
+/** The snapshot that `node` takes of the old manager's `cib`, for the steps after that manager has stopped. */
 export function snapshotFor(node: string, cib: Element, converted: Converted): Snapshot {
-  const own = converted.attributes.filter((one) => one.node === node);
+  const ownAttributes = converted.attributes.filter((attribute) => attribute.node === node);
   return {
     bootId: containerBootId(),
     digest: configurationDigest(cib),
     cibXml: formatXml(converted.cib),
-    attributes: own.map(({ name, value }) => ({ name, value })),
+    attributes: ownAttributes.map(({ name, value }) => ({ name, value })),
     tickets: [...converted.tickets],
     secrets: [...converted.secrets],
     sightings: sightingsIn(cib),

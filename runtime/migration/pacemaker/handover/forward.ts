@@ -1,4 +1,5 @@
-// The migration from Pacemaker to Systole on this node: its check, and the two managers in their roles.
+// The migration from Pacemaker to Systole on this node: the check before it, and the `Source` and `Target`
+// (managers.ts) on which sequence.ts runs its steps.
 
 import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
@@ -58,7 +59,10 @@ import { enabledAmong, until } from "./units.ts";
 
 const NOT_BEGUN = "The cluster cannot be migrated yet. Nothing was changed.";
 
-/** This node's own check. Changes nothing. @throws SystoleError `migration-blocked` */
+/**
+ * Checks on this node that the cluster can be migrated, and makes the first journal. Changes nothing.
+ * @throws SystoleError `migration-blocked`
+ */
 export async function checkForward(
   choices: Choices,
   { node, words }: { readonly node: string | undefined; readonly words: readonly string[] },
@@ -103,7 +107,10 @@ export async function checkForward(
   return { journal, report };
 }
 
-/** Pacemaker has a file on each node, and Systole one value. Keyed, because the agreement is announced. */
+/**
+ * A digest of this node's secrets, by which the nodes compare them: Pacemaker has a file on each node, but Systole has
+ * one value for all. It is an HMAC, because the nodes announce the digest in which it is included.
+ */
 export async function secretsDigest(
   key: Uint8Array,
   secrets: readonly CarriedSecret[],
@@ -184,7 +191,7 @@ export function systoleTarget(
       writeFileAtomic(NODE_FILE, text, { mode: 0o600, durable: true });
     },
     start: () => local.start(),
-    // A node opens the watchdog when its configuration asks for that.
+    // Nothing to do: a node opens the watchdog when its configuration asks for that.
     arm: async () => {},
     async carry(snapshot) {
       await local.confirmOff(lost);
@@ -228,7 +235,8 @@ function cibOf({ cibXml = "<cib/>" }: Snapshot): Element {
 }
 
 /**
- * Without resources there is nothing to protect, and no device. A node that reboots would wait for its fence for ever.
+ * Disables fencing while the new cluster has no resources. It has nothing to protect then, and no fence device, so a
+ * node that reboots would wait for its fence for ever.
  */
 async function disableIdleFencing(session: Session): Promise<void> {
   const { quorum, fencing } = await readStatus(session);
@@ -260,11 +268,12 @@ async function load(session: Session, snapshot: Snapshot, wasInMaintenance: bool
   await (await replaceConfiguration(session, cib, { source: "Pacemaker's CIB" })).apply({ reason: "migration" });
 }
 
+/** Gives the `maintenance-mode` property the id `HOLD_ID`, which marks the maintenance as the migration's. */
 function withHold(part: Element): Element {
   const isMode = part.name === "nvpair" && part.attributes["name"] === "maintenance-mode";
   if (isMode) return withAttributes(part, { id: HOLD_ID });
 
-  // Only one may have the id, also where sets with rules repeat the property.
+  // Ids are unique, so only the first is marked, even if sets with rules repeat the property. Resources are skipped.
   let isDone = part.name === "resources";
   return mapChildren(part, (child) => {
     const changed = isDone ? child : withHold(child);

@@ -1,4 +1,5 @@
-// The journal of a handover on this node: the last step that is done, and what the later steps need to know.
+// The journal of a handover on this node: the last step that is done, and what the later steps need to know. A handover
+// moves the running services between Pacemaker and Systole, in either direction. sequence.ts has its steps.
 
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -10,7 +11,7 @@ import { writeFileAtomic } from "../../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { surveySchema } from "../types.ts";
 
-/** Outside the state directories of both managers, which a handover replaces. */
+/** The file is outside the state directories of both cluster managers, because a handover replaces those. */
 const JOURNAL_FILE = "/var/lib/systole-migration/journal.json";
 
 export const STEPS = [
@@ -26,24 +27,26 @@ export const STEPS = [
 ] as const;
 export type Step = (typeof STEPS)[number];
 
+/** What a cluster manager reports of one service on one node. */
 const sightingSchema = Type.Object({
   service: Type.String(),
   node: Type.String(),
   state: Type.Enum(["running", "promoted", "failed"]),
 });
 
+/** What a node saves of the old manager's state, before that manager stops. */
 const snapshotSchema = Type.Object({
-  /** Attributes and tickets describe services of this boot. */
+  /** The boot in which the snapshot was taken. After a reboot, its attributes and tickets are out of date. */
   bootId: Type.String(),
-  /** Of the old manager's configuration. */
+  /** The digest of the old manager's configuration. */
   digest: Type.String(),
-  /** In maintenance. Absent if the new manager has kept its own configuration. */
+  /** The CIB for the new manager, in maintenance mode. Absent if the new manager has kept its own configuration. */
   cibXml: Type.Optional(Type.String()),
   /** This node's transient attributes. */
   attributes: Type.Array(Type.Object({ name: Type.String(), value: Type.String() })),
   tickets: Type.Array(Type.Object({ id: Type.String(), attributes: Type.Record(Type.String(), Type.String()) })),
   secrets: Type.Array(Type.Object({ name: Type.String(), resource: Type.String(), parameter: Type.String() })),
-  /** What the old manager saw, on all nodes. Absent if the services have never left the new one. */
+  /** The services as the old manager saw them, on all nodes. Absent if they have never left the new manager. */
   sightings: Type.Optional(Type.Array(sightingSchema)),
 });
 
@@ -51,17 +54,17 @@ const journalSchema = Type.Object({
   direction: Type.Enum(["forward", "back"]),
   done: Type.Enum([...STEPS]),
   node: Type.String(),
-  /** The first one that is not lost loads the configuration. */
+  /** All nodes. The first that is not lost loads the configuration. */
   nodes: Type.Array(Type.String()),
   /** A digest of what must be the same on all nodes. */
   agreement: Type.String(),
   /** The operator's choices, as on the command line. */
   words: Type.Array(Type.String()),
-  /** Of the Pacemaker cluster, before the migration. */
+  /** The survey of the Pacemaker cluster, from before the migration. */
   survey: surveySchema,
   /** The units of Pacemaker's stack that started at boot. */
   enabledUnits: Type.Array(Type.String()),
-  /** Whether the operator, and not a handover, has put the cluster in maintenance. Absent until that is noted. */
+  /** Whether the operator, and not a handover, has put the cluster in maintenance. Absent before the step `noted`. */
   wasInMaintenance: Type.Optional(Type.Boolean()),
   snapshot: Type.Optional(snapshotSchema),
   /** For a return: what the migration had found out. */
@@ -94,7 +97,7 @@ export function readJournal(): Journal | undefined {
   throw new SystoleError("file-unreadable", text);
 }
 
-/** Only root may read it, because a CIB may have passwords. */
+/** Writes the journal, readable only by root, because a CIB may have passwords. */
 export function writeJournal(journal: Journal): void {
   try {
     mkdirSync(dirname(JOURNAL_FILE), { recursive: true, mode: 0o700 });

@@ -35,7 +35,10 @@ export function requireDispensable(lost: readonly string[], journal: Journal, on
   }
 }
 
-/** What the command leaves to the operator, because it can lose changes or give quorum to both sides of a partition. */
+/**
+ * The commands that restore quorum and fencing without the lost nodes. They are left to the operator, because they can
+ * lose changes or give quorum to both sides of a partition.
+ */
 export function recoveryAdvice(manager: Manager["name"], lost: readonly string[]): string {
   const each = (command: string) => lost.map((node) => `${command} ${node}`).join("; ");
   return manager === "Systole"

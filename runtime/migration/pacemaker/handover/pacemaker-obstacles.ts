@@ -1,4 +1,5 @@
-// The reasons why Pacemaker must not leave the maintenance of a return: the actions that its own scheduler would plan.
+// Finds the reasons why Pacemaker must stay in maintenance after a return from Systole: the actions that its own
+// scheduler would plan without maintenance.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +11,7 @@ import { runTool } from "./pacemaker.ts";
 const HARMLESS: ReadonlySet<string | undefined> = new Set(["monitor", "cancel", "notify", "delete"]);
 
 export async function pacemakerObstacles(cib: Element): Promise<string[]> {
-  // Only root may enter it: the CIB may have passwords.
+  // Only root may enter this directory. That matters, because the CIB may have passwords.
   const directory = mkdtempSync(join(tmpdir(), "systole-migrate-"));
   const input = join(directory, "cib.xml");
   const graph = join(directory, "graph.xml");
@@ -26,7 +27,7 @@ export async function pacemakerObstacles(cib: Element): Promise<string[]> {
   }
 }
 
-/** Of a transition graph, those that touch a service or a node. The start of a fence device, and unfencing, do not. */
+/** The actions of a transition graph that affect a service or a node. Actions of fence devices and unfencing do not. */
 export function plannedActions(graph: Element): string[] {
   const actions = childrenNamed(graph, "synapse").flatMap(
     (synapse) => childNamed(synapse, "action_set")?.children ?? [],

@@ -17,7 +17,10 @@ import {
   until,
 } from "./units.ts";
 
-/** Pacemaker comes first: it must never start at boot without the others. */
+/**
+ * The units of the stack, in the order in which they are disabled. Pacemaker comes first: it must never start at boot
+ * without the others.
+ */
 export const STACK_UNITS = ["pacemaker", "sbd", "corosync-qdevice", "corosync"] as const;
 
 const PACEMAKER = /^pacemakerd$/;
@@ -25,7 +28,7 @@ const SUBDAEMONS = /^pacemaker-(?!remot)/;
 const SBD = /^sbd$/;
 const DAEMON_DIRECTORY = "/usr/sbin";
 
-/** Like the units, it gives the daemons the variables of their settings files. */
+/** Shell code that gives a daemon the variables of its settings files, as its unit would. */
 const READ_SETTINGS = `set -a
 for file in /etc/default/pacemaker /etc/sysconfig/pacemaker /etc/default/sbd /etc/sysconfig/sbd; do
   if [ -r "$file" ]; then . "$file"; fi
@@ -35,7 +38,7 @@ export const isPacemakerRunning = (): boolean => processesNamed(PACEMAKER).lengt
 
 const isRunning = (name: RegExp): boolean => processesNamed(name).length > 0;
 
-/** What would keep the stack from stopping without its services. */
+/** Blocks the migration if stopping Pacemaker's unit would also kill the services. */
 export async function stopFindings(): Promise<MigrationNote[]> {
   const mode = await unitProperty("pacemaker", "KillMode");
   if (mode === undefined || mode === "process" || mode === "none") return [];
@@ -61,8 +64,8 @@ export async function enableUnits(units: readonly string[]): Promise<void> {
 }
 
 /**
- * sbd ends first, which disarms the watchdog. Otherwise it may reset a node whose Pacemaker ends with services running.
- * Its unit refuses a manual stop, so it gets the signal that the unit would send.
+ * Stops Pacemaker and sbd. sbd ends first, which disarms the watchdog; otherwise it may reset a node whose Pacemaker
+ * ends with services running. sbd's unit refuses a manual stop, so sbd gets the signal that the unit would send.
  */
 export async function stopPacemaker(): Promise<void> {
   const watchers = processesNamed(SBD);
@@ -77,7 +80,7 @@ export async function stopPacemaker(): Promise<void> {
   signalAll(processesNamed(PACEMAKER), "SIGTERM");
   await until("Pacemaker has not stopped", () => !isRunning(SUBDAEMONS));
 
-  // All its work is done. If it has run with sbd, it would wait for sbd for ever.
+  // pacemakerd has no work left, but if it has run with sbd, it would wait for sbd for ever.
   signalAll(processesNamed(PACEMAKER), "SIGKILL");
   await until("pacemakerd has not exited", () => !isPacemakerRunning());
   if (!byUnit) return;
@@ -102,7 +105,8 @@ export interface StackOptions {
 }
 
 /**
- * Pacemaker notices sbd only when it starts, so one that runs without it is restarted. It must manage no service then.
+ * Starts the stack. Pacemaker notices sbd only at its own start, so a Pacemaker that runs without sbd is restarted. It
+ * must manage no service at that time.
  */
 export async function startPacemaker({ hasSbd, hasQuorumDevice }: StackOptions): Promise<void> {
   if (hasSbd && !isRunning(SBD)) await stopPacemaker();
@@ -120,7 +124,7 @@ export async function startPacemaker({ hasSbd, hasQuorumDevice }: StackOptions):
   if (!isPacemakerRunning()) await startPlain("pacemakerd", "&");
 }
 
-/** `rest` is shell text. Resolves when the daemon is in the background. */
+/** Starts a daemon without systemd, and resolves when it is in the background. `rest` is shell text after its name. */
 async function startPlain(name: string, rest: string): Promise<void> {
   const script = `${READ_SETTINGS}\n${DAEMON_DIRECTORY}/${name} ${rest}`;
   const child = spawn("/bin/sh", ["-c", script], { detached: true, stdio: "ignore", cwd: "/" });

@@ -18,7 +18,10 @@ export const CIB_DIRECTORY = `${PACEMAKER_DIRECTORY}/cib`;
 
 type ToolOptions = Parameters<typeof runPacemakerTool>[2];
 
-/** A private attribute is not in the CIB, so it causes no transition. */
+/**
+ * Pacemaker's side of the exchange of positions. The attribute is private: it is not in the CIB, and causes no
+ * transition.
+ */
 export const pacemaker: Manager = {
   name: "Pacemaker",
   async publish(position) {
@@ -51,7 +54,7 @@ export async function liveCib(): Promise<Element | undefined> {
   return xml === undefined ? undefined : parseXml(xml);
 }
 
-/** What Pacemaker would start with. Undefined if there is no such file. */
+/** The CIB on disk, with which Pacemaker would start. Undefined if it cannot be read. */
 export function storedCib(): Element | undefined {
   try {
     return parseXml(readFileSync(`${CIB_DIRECTORY}/cib.xml`, "utf8"));
@@ -61,8 +64,9 @@ export function storedCib(): Element | undefined {
 }
 
 /**
- * Until the snapshot, a handover reads Pacemaker, and meets the other nodes there. @throws SystoleError
- * `pacemaker-unreachable`
+ * Requires Pacemaker to run until the snapshot is taken (the step `frozen`). Until then, a handover reads Pacemaker's
+ * state, and reaches the other nodes through it.
+ * @throws SystoleError `pacemaker-unreachable`
  */
 export function requirePacemaker(done: Step): void {
   if (hasReached(done, "frozen") || isPacemakerRunning()) return;

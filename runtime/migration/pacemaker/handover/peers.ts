@@ -1,11 +1,12 @@
-// Starts the same command on the other nodes, over ssh. Where that does not work, the operator types it there.
+// Starts `systole migrate` on the other nodes, over ssh. Where that does not work, the operator types the command
+// there.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { oneLine } from "../../../model/one-line.ts";
 import { EXIT, refused, type SystoleError } from "../../../os/errors.ts";
 
-/** Of ssh when it cannot log in, and of a shell that finds no such program. */
+/** The exit codes of ssh when it cannot log in, and of a shell that does not find the program. */
 const UNREACHABLE: ReadonlySet<number | null> = new Set([255, 127]);
 const MAX_REASON_CHARACTERS = 200;
 
@@ -19,7 +20,7 @@ export class Peers {
   readonly #children: ChildProcess[] = [];
   readonly #endings: Promise<void>[] = [];
 
-  /** `ssh` is shell text, which gets the node and the command as its arguments. */
+  /** Starts the command on one node. `ssh` is shell text, which gets the node and the command as its arguments. */
   start(ssh: string, node: string, command: readonly string[], report: (text: string) => void): void {
     const remote = shellText([...command, "--yes", "--follow"]);
     // The other node's command ends when its input is closed, so it does not outlive this one.
@@ -32,7 +33,7 @@ export class Peers {
     this.#children.push(child);
 
     const ending = Promise.all([closed, text(child.stderr)]).then(([code, output]) => {
-      // In use: the operator has typed the command there, too.
+      // `EXIT.inUse` is no failure: the operator has typed the command there, too.
       if (code === EXIT.ok || code === EXIT.inUse || code === null) return;
       if (UNREACHABLE.has(code))
         report(`${node} cannot be reached (${oneLine(output.trim(), MAX_REASON_CHARACTERS)}).`);

@@ -1,9 +1,9 @@
-// The steps of a handover on one node, in either direction. No node begins a step before all have done the previous
-// one.
+// The steps of a handover on one node. A handover moves the running services from one cluster manager to the other:
+// from Pacemaker to Systole, or back. No node begins a step before all nodes have done the previous step.
 //
-// Each node announces its position in a node attribute of both managers. The new one starts, without services, before
-// the old one is touched. So one of the two always connects the nodes, and a firewall or a wrong key shows while the
-// cluster is still intact. A step may be repeated, so an interruption needs no special case.
+// Each node announces its position (its last step) in a node attribute of both managers. The new manager starts,
+// without services, before the old manager is touched. So one of the two always connects the nodes, and a firewall or a
+// wrong key shows while the cluster is still intact. A step may be repeated, so an interruption needs no special case.
 //
 // The reasons for the order:
 // - `noted`: every node must know whether the operator has entered maintenance, before the first node enters it.
@@ -19,6 +19,10 @@ import { hasReached, type Journal, type Snapshot, STEPS, type Step } from "./jou
 import type { Host } from "./managers.ts";
 import { sightingDifferences } from "./sightings.ts";
 
+/**
+ * How a handover has ended. `kept-in-maintenance`: the operator's own maintenance stays on. `held`: the handover's
+ * maintenance stays on, because ending it would not be safe.
+ */
 export type Outcome =
   | { readonly state: "finished" | "kept-in-maintenance" }
   | { readonly state: "held"; readonly obstacles: readonly string[] };
@@ -53,7 +57,7 @@ const SPECS: Readonly<Record<Exclude<Step, "checked">, StepSpec>> = {
   carried: {
     text: ({ target }) => `Carrying the state and the configuration over to ${target.name}.`,
     run({ target, bootId }, journal) {
-      // A reboot has ended the services that the attributes describe, and this node's part in holding the tickets.
+      // After a reboot, the services that the attributes describe are gone, and this node no longer holds the tickets.
       const snapshot = snapshotOf(journal);
       return target.carry(snapshot.bootId === bootId() ? snapshot : { ...snapshot, attributes: [], tickets: [] });
     },
@@ -88,7 +92,7 @@ export async function handOver(host: Host, first: Journal): Promise<Journal> {
   return journal;
 }
 
-/** Leaves maintenance if nothing speaks against it. Any one node can do that. */
+/** Ends the handover's maintenance, unless there is an obstacle. Any one node can do that. */
 export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
   const { target } = host;
   const isHeld = async () => (await target.maintenance(journal)) === "handover";
@@ -106,7 +110,10 @@ export async function conclude(host: Host, journal: Journal): Promise<Outcome> {
   return { state: (await target.maintenance(journal)) === "none" ? "finished" : "kept-in-maintenance" };
 }
 
-/** A plan does not show these: a manager plans nothing for a service that it cannot probe, or may not start. */
+/**
+ * The services that the new manager sees differently from the old manager. Its plan does not show them: a manager plans
+ * nothing for a service that it cannot probe, or may not start.
+ */
 async function oversights({ target, lost }: Host, journal: Journal): Promise<string[]> {
   const before = snapshotOf(journal).sightings?.filter(({ node }) => !lost.includes(node));
   return before === undefined ? [] : sightingDifferences(before, await target.sightings());
@@ -122,8 +129,8 @@ function snapshotOf({ snapshot }: Journal): Snapshot {
 }
 
 /**
- * Announces this node's position, and returns the nodes that are behind it. A manager that restarts forgets the
- * positions.
+ * Announces this node's position, and returns the nodes that are behind it. The position is checked and announced again
+ * on each call, because a manager that restarts forgets it.
  */
 async function missingNodes({ source, target, lost }: Host, journal: Journal): Promise<string[]> {
   const { direction, done, node } = journal;
@@ -133,18 +140,20 @@ async function missingNodes({ source, target, lost }: Host, journal: Journal): P
   if (nodes.length === 1) return [];
   if (hasReached(done, "released") && (await target.hasLoaded(snapshotOf(journal)))) return [];
 
-  const own = [direction, agreement, done].join("/");
-  const boards: ReadonlyMap<string, string>[] = [];
+  const ownPosition = [direction, agreement, done].join("/");
+  const announcements: ReadonlyMap<string, string>[] = [];
   for (const manager of hasReached(done, "stopped") ? [target] : [source, target]) {
-    const board = await manager.positions();
-    if (board.get(node) !== own) await manager.publish(own);
-    boards.push(board);
+    const announced = await manager.positions();
+    if (announced.get(node) !== ownPosition) await manager.publish(ownPosition);
+    announcements.push(announced);
   }
 
   return nodes.flatMap((name) => {
-    const positions = boards.flatMap((board) => board.get(name) ?? []).map((position) => position.split("/"));
+    const positions = announcements
+      .flatMap((announced) => announced.get(name) ?? [])
+      .map((position) => position.split("/"));
     const alike = positions.filter(([way]) => way === direction);
-    const steps = alike.flatMap(([, digest, step]) => STEPS.filter((one) => digest === agreement && one === step));
+    const steps = alike.flatMap(([, digest, step]) => STEPS.filter((known) => digest === agreement && known === step));
     if (steps.some((step) => hasReached(step, done))) return [];
 
     const differs = name !== node && alike.length > 0 && steps.length === 0;

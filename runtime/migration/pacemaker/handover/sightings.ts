@@ -1,4 +1,5 @@
-// What a manager sees of each service on each node, and where the new manager sees something else than the old one did.
+// Compares what the two cluster managers of a handover report about the services. A sighting is the state of one
+// service on one node.
 
 import { readServices, serviceId } from "../../../advice/forecast/services.ts";
 import { scheduleOptionsAt } from "../../../advice/schedule-options.ts";
@@ -6,7 +7,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import type { Sighting } from "./journal.ts";
 
-/** A service that is cleanly stopped on a node has none. */
+/** The sightings in a CIB. A service that is cleanly stopped on a node has no sighting there. */
 export function sightingsIn(cib: Element): Sighting[] {
   const cluster = readCluster(cib, scheduleOptionsAt(Date.now()));
   const services = readServices(cluster);
@@ -22,13 +23,18 @@ export function sightingsIn(cib: Element): Sighting[] {
   return [...healthy, ...failures.filter(({ service }) => services.has(service))];
 }
 
-/** A sentence each. A failure that the old manager had too, such as an agent that one node lacks, is no difference. */
+/**
+ * Describes each difference in a sentence. A failure that the old manager saw too, such as an agent that one node
+ * lacks, is no difference.
+ */
 export function sightingDifferences(before: readonly Sighting[], now: readonly Sighting[]): string[] {
-  const isAmong = (all: readonly Sighting[], one: Sighting) =>
-    all.some(({ service, node, state }) => service === one.service && node === one.node && state === one.state);
+  const isAmong = (all: readonly Sighting[], sighting: Sighting) =>
+    all.some(
+      ({ service, node, state }) => service === sighting.service && node === sighting.node && state === sighting.state,
+    );
 
-  const missed = before.filter((one) => one.state !== "failed" && !isAmong(now, one));
-  const failed = now.filter((one) => one.state === "failed" && !isAmong(before, one));
+  const missed = before.filter((sighting) => sighting.state !== "failed" && !isAmong(now, sighting));
+  const failed = now.filter((sighting) => sighting.state === "failed" && !isAmong(before, sighting));
   return [
     ...missed.map(
       ({ service, node, state }) => `${service} was ${state} on ${node}, but is no longer reported as such.`,

@@ -15,11 +15,17 @@ import { orThrow, refused } from "../../../os/errors.ts";
 import { isIdle, type LocalNode } from "./systole.ts";
 import { until } from "./units.ts";
 
-/** A watchdog is armed, and an arbiter asked, a moment after the configuration arrives. */
+/**
+ * The failover is judged several times, because the watchdog is armed, and the arbiter asked, only a moment after the
+ * configuration arrives.
+ */
 const ATTEMPTS = 4;
 const PAUSE_MS = 3_000;
 
-/** Why a service stays down, unless the configuration wants that. Pacemaker had the same constraints. */
+/**
+ * The reasons for an outage that count as obstacles. Other reasons follow from the configuration, and Pacemaker had the
+ * same constraints.
+ */
 const FAULTS: ReadonlySet<string> = new Set(["not-fenced", "no-quorum", "preflight"]);
 const UNVERIFIED: ReadonlySet<string> = new Set(["device-unread", "arbiter-unasked"]);
 
@@ -59,7 +65,7 @@ function withoutMaintenance(cib: Element): Element {
   return edited.cib;
 }
 
-/** A fence device has no process, so its start touches nothing. */
+/** The planned actions that affect a service. Those of fence devices do not count, because a device has no process. */
 export function touchedServices(before: Element, after: Element): string[] {
   const places = resourcePlaces(before);
   const isDevice = (id: string) => places.get(baseId(id))?.isFenceDevice === true;

@@ -1,4 +1,4 @@
-// Connects a handover to this machine's node.
+// Controls the Systole node of this machine during a handover.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -18,9 +18,10 @@ import { until } from "./units.ts";
 
 export const NODE_FILE = join(DEFAULT_DIRECTORY, "node.json");
 
-/** The id of the `maintenance-mode` that a migration has set. Any end of that maintenance deletes it. */
+/** The id that marks a `maintenance-mode` property as set by a migration. Any end of that maintenance deletes it. */
 export const HOLD_ID = "maintenance-of-migration";
 
+/** Whether the CIB, or this part of it, has the maintenance that a migration has set. */
 export function hasHold(part: Element): boolean {
   return part.attributes["id"] === HOLD_ID || part.children.some(hasHold);
 }
@@ -50,7 +51,7 @@ export class LocalNode implements Manager {
     return loadConfig(NODE_FILE).stateDirectory;
   }
 
-  /** @throws SystoleError `not-running` */
+  /** Runs `work` on a session with the node. @throws SystoleError `not-running` */
   async use<Result>(work: (session: Session) => Promise<Result>): Promise<Result> {
     const { config } = this;
     if (config === undefined) throw new SystoleError("not-running", `No node is set up here: ${NODE_FILE} is missing.`);
@@ -62,7 +63,7 @@ export class LocalNode implements Manager {
     }
   }
 
-  /** Undefined if the node does not run, or refuses, as it does without quorum. */
+  /** Like `use`, but undefined if the node does not run, or refuses, as it does without quorum. */
   attempt<Result>(work: (session: Session) => Promise<Result>): Promise<Result | undefined> {
     return this.use(work).catch((error: unknown) => {
       if (error instanceof SystoleError) return undefined;
@@ -82,7 +83,10 @@ export class LocalNode implements Manager {
     return this.use(async (session) => (await queryCib(session)).cib);
   }
 
-  /** Passes the operator's confirmation on. Without it, one of two nodes cannot change the configuration. */
+  /**
+   * Tells the cluster that the operator has confirmed these nodes to be off. Without that, one of two nodes cannot
+   * change the configuration.
+   */
   async confirmOff(lost: readonly string[]): Promise<void> {
     for (const node of lost) await this.use((session) => confirmFenced(session, node));
   }

@@ -9,12 +9,15 @@ import { poll } from "../../../os/poll.ts";
 import { processFacts, signalProcess } from "../../../os/processes/find.ts";
 import { allPids, bootId, procText } from "../../../os/processes/proc.ts";
 
-/** For a daemon to start or stop, and for a cluster to settle. Pacemaker's first election alone takes 20 seconds. */
+/**
+ * How long a daemon may take to start or stop, and a cluster to settle. Pacemaker's first election alone takes 20
+ * seconds.
+ */
 const STEP_TIMEOUT_MS = 5 * 60_000;
 const POLL_INTERVAL_MS = 500;
 const MAX_REASON_CHARACTERS = 300;
 
-/** @throws SystoleError `timeout`, with what did not happen */
+/** Polls until `check` returns a value. @throws SystoleError `timeout`, whose message begins with `failure` */
 export async function until<Value>(
   failure: string,
   check: () => Value | false | undefined | Promise<Value | false | undefined>,
@@ -51,13 +54,13 @@ export async function hasUnit(unit: string): Promise<boolean> {
   return (await unitProperty(unit, "Id")) !== undefined;
 }
 
-/** In the given order. */
+/** The units among these that start at boot, in the given order. */
 export async function enabledAmong(units: readonly string[]): Promise<string[]> {
   const states = await Promise.all(units.map((unit) => unitProperty(unit, "UnitFileState")));
   return units.filter((_, at) => states[at] === "enabled");
 }
 
-/** Those outside containers. The kernel cuts a name after 15 characters. */
+/** The pids of the processes with this name, outside containers. The kernel cuts a name after 15 characters. */
 export function processesNamed(name: RegExp): number[] {
   const matches = (pid: number) => name.test(procText(`${pid}/comm`)?.trim() ?? "");
   return allPids().filter((pid) => matches(pid) && runsHere(procText(`${pid}/status`) ?? ""));

@@ -8,9 +8,9 @@ import { errorText, SystoleError } from "../../../os/errors.ts";
 
 /** See runtime/packaging/pacemaker-tools/links. */
 const PACKAGE_DIRECTORY = "/usr/lib/systole-pacemaker-tools";
-/** Generous, because crm_simulate plans a whole CIB. It only keeps a daemon that hangs from hanging the command. */
+/** Generous, because crm_simulate plans a whole CIB. The timeout only keeps a hung daemon from hanging the command. */
 const TIMEOUT_MS = 120_000;
-/** With these, a tool would read a file or another machine instead of the running cluster. */
+/** Environment variables with which a tool would read a file or another machine instead of the running cluster. */
 const REDIRECTION = /^CIB_/;
 
 export interface ToolOptions {

@@ -9,7 +9,7 @@ import { PACEMAKER_SECRET } from "../../../model/secrets.ts";
 import type { Survey } from "../types.ts";
 import { configuredPrimitives } from "./primitives.ts";
 
-/** In all sets that the resource may get parameters from, whatever their rules. */
+/** The names of a resource's secret parameters, in all sets that it may get parameters from, whatever their rules. */
 function secretNames(resource: ConfiguredResource | undefined, cib: Element): string[] {
   if (resource === undefined) return [];
   const { resolve } = configurationAt(cib, lastWritten(cib)).input;

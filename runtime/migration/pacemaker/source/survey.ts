@@ -1,4 +1,5 @@
-// Reads a running Pacemaker cluster as a whole, as far as this machine can see it. Changes nothing.
+// Takes the survey of a migration: the CIB of the running Pacemaker cluster, and this machine's settings of Corosync
+// and sbd. Changes nothing.
 
 import { verifyCib } from "../../../client/cib/verify.ts";
 import { parseXml, XmlError } from "../../../formats/xml.ts";
@@ -29,8 +30,8 @@ export function surveyedCib({ cibXml }: Pick<Survey, "cibXml">): Element {
 }
 
 /**
- * `node`: the name of this machine in the cluster; by default Pacemaker is asked. @throws SystoleError
- * `pacemaker-unreachable`
+ * Takes the survey. `node` is the name of this machine in the cluster; by default Pacemaker is asked.
+ * @throws SystoleError `pacemaker-unreachable`
  */
 export async function surveyPacemaker(options: { readonly node?: string | undefined } = {}): Promise<Survey> {
   const cibXml = await query("cibadmin", "--query");
