@@ -12,7 +12,7 @@ const LONGEST_NAME = 40;
 const TEST = ".test.ts";
 
 function templateDirectory(kind: string, template: string): string {
-  if (!PROJECT_KINDS.some((one) => one === kind))
+  if (!PROJECT_KINDS.some((known) => known === kind))
     throw new SystoleError(
       "request-invalid",
       `There is no template ${kind}; choose one of ${PROJECT_KINDS.join(", ")}.`,

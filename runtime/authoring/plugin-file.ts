@@ -17,7 +17,10 @@ import type { PluginDescription } from "../plugin-host/contracts.ts";
 import { bundledFiles, describePlugin, type PluginSource, trustOf } from "../plugin-host/describing.ts";
 import { describeInSandbox } from "../plugin-host/sandboxing.ts";
 
-/** `name` is derived from the file name, because the manifest has not been read yet. */
+/**
+ * A plugin that is ready to be loaded. `name` is derived from the file name, because the manifest has not been read
+ * yet.
+ */
 export interface PluginModule {
   readonly name: string;
   readonly source: PluginSource;
@@ -28,12 +31,12 @@ export interface TrustFlags {
   readonly fullTrust?: true;
 }
 
-/** Never downloads anything. */
+/** Loads a plugin from a file or directory. Never downloads anything. */
 async function sourceOfFile(file: string, flags: TrustFlags): Promise<PluginModule> {
   return (await trustedModule(file, flags)) ?? moduleOf(file, (await bundlePlugin(resolve(file))).bytes);
 }
 
-/** Undefined if the plugin does not request full trust. */
+/** Loads a plugin that requests full trust. Undefined if it does not. */
 async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<PluginModule | undefined> {
   const opened = await orPluginFailure(openPackage(resolve(file), process.cwd()));
   try {
@@ -58,7 +61,7 @@ export async function sourceForDebugger(file: string, flags: TrustFlags = {}): P
       `There is no file or directory ${file}. A debugger needs the source of the agent.`,
     );
   const trusted = await trustedModule(file, flags);
-  // Its module has a source map already.
+  // The module of a plugin with full trust has a source map already.
   if (trusted !== undefined) return { ...trusted, source: { ...trusted.source, debugComments: "\ndebugger;" } };
   const { bytes, debugComments } = await bundlePlugin(resolve(file), { forDebugger: true });
   const { name, source } = moduleOf(file, bytes);
@@ -86,7 +89,7 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: Trus
     const text = `There is no file or directory ${spec}, and no bundled ${kind} with this name.`;
     throw new SystoleError("plugin-not-found", text + didYouMean(name, [...all.keys()]));
   }
-  // They are bundles already, unless Systole runs from its source.
+  // Built-in plugins are bundled already, unless Systole runs from its source.
   return builtIn.endsWith(".mjs") ? moduleOf(builtIn, readFileSync(builtIn)) : await sourceOfFile(builtIn, {});
 }
 
@@ -103,7 +106,7 @@ export async function describeFile(spec: string, flags: TrustFlags = {}): Promis
   return describePlugin({ origin: "configured", file: spec, kind, name, trust: trustOf(kind, trust), manifest });
 }
 
-/** Its input ends with this process. */
+/** A shell script that waits for the end of its input, which comes when this process ends, and removes a directory. */
 const REMOVER = 'read -r _; exec rm -rf -- "$0"';
 
 /** A temporary directory that lasts as long as this process, however that ends. */
@@ -111,7 +114,7 @@ async function processDirectory(prefix: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), prefix));
   process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
 
-  // A signal runs no exit listener. In a session of its own, the remover does not get the Ctrl-C.
+  // A signal runs no exit listener, so a helper also removes the directory. In its own session, it does not get Ctrl-C.
   const remover = spawn("sh", ["-c", REMOVER, directory], { stdio: ["pipe", "ignore", "ignore"], detached: true });
   remover.on("error", () => undefined).unref();
   if (remover.stdin instanceof Socket) remover.stdin.unref();

@@ -1,4 +1,4 @@
-// The schema of a verdict, as the processes that check a plugin send it.
+// The schema of the verdict on one conformance rule, as the processes that check a plugin send it.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -5,7 +5,7 @@ import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 
 type Perform = (call: AgentCall) => Promise<AgentOutcome>;
 
-/** Calls without a timeout, and a clock that stops during them. */
+/** Wraps `perform` so that calls have no timeout, and returns a clock that stands still during them. */
 export function withoutTimeouts(perform: Perform): { readonly perform: Perform; readonly nowMs: () => number } {
   let inCallsMs = 0;
   return {

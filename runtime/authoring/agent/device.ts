@@ -1,5 +1,5 @@
-// The verbs of `systole agent run` for a fence device. As in a cluster, a switch counts only when the power has been
-// read back.
+// The verbs of `systole agent run` for a fence device. As in a cluster, switching the power succeeds only when the new
+// state has been read back.
 
 import type { Power } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
@@ -17,7 +17,7 @@ export interface DeviceRun {
   readonly parameters: Readonly<Record<string, string>>;
   readonly target?: string | undefined;
   readonly yes?: true | undefined;
-  /** By the name of the device's function. */
+  /** The timeout of a function of the device. */
   readonly timeoutMs: (name: string) => number;
 }
 
@@ -89,7 +89,10 @@ function timingsOf({ manifest }: StandaloneAgent, { timeoutMs }: DeviceRun): Pow
   };
 }
 
-/** After a failure, the command may still have had its effect, so the power is read once more. */
+/**
+ * Switches the power, and returns a sentence on the result. After a failure, the command may still have had its effect,
+ * so the power is read once more.
+ */
 async function switchPower(
   device: TracedDevice,
   target: string,
@@ -128,7 +131,7 @@ export async function runDevice(io: RunIo, agent: StandaloneAgent, run: DeviceRu
   const end = (rc: number, meaning: string, reason = ""): number =>
     report.end(verb, { rc, status: "done", reason }, meaning);
   const isSwitch = verb === "on" || verb === "off";
-  // A node takes a missing `check` for success, but nothing would have been observed.
+  // A node treats a missing `check` as a success. Here it is reported, because nothing would have been tested.
   if (!isSwitch && !functions.includes(verb)) return end(OCF.unimplemented, "unimplemented", `${name} has no ${verb}.`);
   await announce(io, run, name, target);
 

@@ -46,7 +46,10 @@ export interface RunFlags {
   readonly json?: true;
 }
 
-/** A recurring monitor uses the parameters with which the service was started, whatever is given now. */
+/**
+ * The interval of a monitor without --params. As a recurring monitor, it uses the parameters with which the service was
+ * started.
+ */
 const RECURRING_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
@@ -124,6 +127,7 @@ async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<
 
   const ended = endWithoutParameters(agent, { ...operation, parameters: run.parameters }, cluster);
   if (ended !== undefined) return report.end(verb, ended);
+
   const perform = async (call: AgentCall): Promise<AgentOutcome> => {
     report.call(call.verb);
     const outcome = await agent.call(call);
@@ -131,10 +135,12 @@ async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<
     return outcome;
   };
   const paced = flags.inspect ? withoutTimeouts(perform) : { perform, nowMs };
+
   if (verb === "veto" || verb === "action") {
     const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
     return report.end(verb, exitStatusOf(await paced.perform(call), false));
   }
+
   const wasPromoted = cluster.roleOf(resource) === "promoted";
   const ending = await runOperation(operation, wasPromoted, paced.perform, paced.nowMs);
   recordRole(cluster, operation, ending);
@@ -149,7 +155,7 @@ function bundledKindOf(verb: string, spec: string): "resource-agent" | "fence-de
   return isDevice ? "fence-device" : "resource-agent";
 }
 
-/** Two concurrent commands would overwrite each other's state. */
+/** Locks the state directory, because two concurrent commands would overwrite each other's state. */
 function lockDirectory(directory: string): { release(): void } {
   try {
     return lockStateDirectory(directory, Date.now());
@@ -221,14 +227,15 @@ async function validate(
     return { rc: OCF.ok, status: "done", reason: "" };
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    // The remedy applies only to a cluster.
+    // The error's remedy is left out, because it applies only to a cluster.
     return { rc: OCF.notConfigured, status: "done", reason: error.problem };
   }
 }
 
 /**
- * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored
- * state, the agent would get no parameters.
+ * The result of a stop or demote that lacks required parameters and has no stored ones; undefined if the operation can
+ * run. The plugin host would perform it anyway, because something may be running, and the agent would then get no
+ * parameters.
  */
 function endWithoutParameters(
   agent: StandaloneAgent,
@@ -267,7 +274,7 @@ function operationOf(agent: StandaloneAgent, { verb, resource, parameters, flags
     intervalMs,
     timeoutMs: timeoutOf(agent, verb, flags),
     startDelayMs: 0,
-    // As in a new resource.
+    // The agent's parameter for site defaults is on, as in a newly created resource.
     parameters: { ...(siteDefaults && { [siteDefaults]: "true" }), ...parameters },
     meta: verb === "notify" ? notificationMeta(resource, flags, cluster) : {},
   };

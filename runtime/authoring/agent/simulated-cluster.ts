@@ -26,11 +26,11 @@ export class SimulatedCluster implements ClusterView {
   readonly #directory: string;
   readonly #localNode: string;
 
-  /** `own` is the node on which the agent runs. */
-  constructor(directory: string, own: string) {
+  /** `localNode` is the node on which the agent runs. */
+  constructor(directory: string, localNode: string) {
     this.#directory = directory;
-    this.#localNode = own;
-    mkdirSync(join(directory, own), { recursive: true, mode: 0o700 });
+    this.#localNode = localNode;
+    mkdirSync(join(directory, localNode), { recursive: true, mode: 0o700 });
     this.#change(() => undefined);
   }
 
@@ -58,6 +58,7 @@ export class SimulatedCluster implements ClusterView {
     });
   }
 
+  /** The shared record of a resource, which its instances on all nodes read and write. */
   record(resource: string): string | undefined {
     const file = this.#recordFile(resource);
     return existsSync(file) ? readFileSync(file, "utf8") : undefined;
@@ -70,7 +71,7 @@ export class SimulatedCluster implements ClusterView {
     return true;
   }
 
-  /** The leading underscore keeps it apart from the node directories. */
+  /** The leading underscore keeps the file apart from the node directories. */
   #recordFile(resource: string): string {
     return join(this.#directory, `_record-${encodeURIComponent(baseId(resource))}`);
   }

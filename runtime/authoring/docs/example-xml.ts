@@ -54,7 +54,7 @@ export function exampleXml(plugin: PluginDescription): readonly string[] {
   return [
     `<clone id="${name}-clone">`,
     `  <meta_attributes id="${name}-clone-meta">`,
-    ...meta.map((one) => `    <nvpair id="${name}-clone-${one}" name="${one}" value="true"/>`),
+    ...meta.map((option) => `    <nvpair id="${name}-clone-${option}" name="${option}" value="true"/>`),
     "  </meta_attributes>",
     ...primitive.map((line) => `  ${line}`),
     "</clone>",

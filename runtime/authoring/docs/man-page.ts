@@ -29,13 +29,13 @@ export function manPage(plugin: PluginDescription): string {
     ]),
     ...section(
       "PARAMETERS",
-      parameters.flatMap((one) => {
-        const preset = one.required
+      parameters.flatMap((parameter) => {
+        const preset = parameter.required
           ? ", required"
-          : one.default === undefined
+          : parameter.default === undefined
             ? ""
-            : `, default ${one.default || '""'}`;
-        return entry(one.name, one.description, `${one.type}${preset}`);
+            : `, default ${parameter.default || '""'}`;
+        return entry(parameter.name, parameter.description, `${parameter.type}${preset}`);
       }),
     ),
     ...section("PERMISSIONS", allowed),

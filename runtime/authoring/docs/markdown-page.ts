@@ -44,11 +44,11 @@ export function markdownPage(plugin: PluginDescription): string {
     ...table(
       "Parameters",
       ["name", "type", "default", "what it is"],
-      parameters.map((one) => [
-        code(one.name),
-        cell(one.type),
-        one.required ? "required" : one.default === undefined ? "" : code(one.default),
-        cell(one.description),
+      parameters.map((parameter) => [
+        code(parameter.name),
+        cell(parameter.type),
+        parameter.required ? "required" : parameter.default === undefined ? "" : code(parameter.default),
+        cell(parameter.description),
       ]),
     ),
     ...table("What it may do", ["permission", "what", ""], allowed),

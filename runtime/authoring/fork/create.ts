@@ -36,7 +36,7 @@ function checkOriginal(kind: string, name: string, original: string): asserts ki
   throw new SystoleError("not-found", `No bundled ${kind} is named "${original}".${hint}`);
 }
 
-/** A node would refuse the plugin, or never call it. */
+/** Refuses the name of a bundled plugin. A node would refuse such a fork, or never call it. */
 function checkNameIsFree({ kind, name }: Fork): void {
   const isWatchdog = kind === "fence-device" && `systole:${name}` === WATCHDOG;
   if (!isWatchdog && !bundledNames(kind).includes(name)) return;

@@ -1,12 +1,13 @@
-// What a fork needs to know about each bundled plugin: the setup of its test, and what only the original can do.
-// test/conformance/forks.test.ts runs each setup. A plugin without an entry must pass its kit with the defaults.
+// What a fork (a project that copies a bundled plugin) needs to know about each original: the setup of its conformance
+// test, and what only the original can do. test/conformance/forks.test.ts runs each setup. A plugin without an entry
+// must pass the conformance test with the defaults.
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 
 export interface Original {
-  /** Members of the kit's setup, as source text. They may use the fakes that the package exports. */
+  /** Members of the conformance test's setup, as source text. They may use the fakes that the package exports. */
   readonly setup?: readonly string[];
-  /** What has no such fake. The test then checks only the rules that need none. */
+  /** What the plugin needs that has no such fake. The test then checks only the rules that need no fake. */
   readonly unfaked?: string;
   /** What the runtime does only for the bundled name. */
   readonly difference?: string;

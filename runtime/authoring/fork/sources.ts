@@ -6,10 +6,10 @@ import type { PluginKind } from "../../../sdk/mod.ts";
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { RELEASE_ROOT } from "../project/release.ts";
 
-/** Also finds imports of types, which a bundler would drop. */
+/** Matches the path of a relative import. Unlike a bundler, it also finds imports of types. */
 const RELATIVE_IMPORT = /(?<=^(?:import|export|\}).*[ (]")\.\.?\/[^"]+\.ts(?=";$)/gm;
 
-/** The start of a plugin's definition. The name may occur elsewhere too, as that of a program. */
+/** The start of a plugin's definition. The name alone would not do: it may also be the name of a program. */
 const definitionOf = (name: string): string => `({\n  name: "${name}",`;
 
 /**

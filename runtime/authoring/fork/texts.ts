@@ -11,10 +11,11 @@ export interface Fork {
   readonly original: string;
 }
 
+/** What differs between the kinds of plugin in the generated test and README. */
 interface Kit {
   /** As in `testFenceDevice` and `conformFenceDevice`. */
   readonly noun: string;
-  /** The rules that an empty world can check, besides the common ones. */
+  /** The rules that can be checked without any fake, besides the common ones. */
   readonly rules?: readonly string[];
   /** How a cluster comes to use the plugin. */
   readonly usage: (name: string) => string;
@@ -157,7 +158,7 @@ ${notes.map((note) => `- ${note}`).join("\n")}
 `;
 }
 
-/** Of Systole's NOTICE, only the first paragraph, with the copyright, concerns the plugins. */
+/** The fork's NOTICE. Of Systole's own, only the first paragraph, with the copyright, concerns the plugins. */
 export function noticeText({ kind, name, original }: Fork, releaseNotice: string): string {
   const [attribution] = releaseNotice.split("\n\n");
   return `${name} is a modified copy of the ${kind} ${original} from release ${releaseVersion()} of:\n\n${attribution}\n`;

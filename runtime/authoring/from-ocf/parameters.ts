@@ -13,6 +13,9 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   "0": false,
 };
 
+/**
+ * The start of the TypeBox call for a parameter, and its default. If the default does not fit the type, it is a string.
+ */
 function builder({ type, default: defaultValue }: AgentParameter): {
   readonly call: string;
   readonly preset?: unknown;
@@ -35,7 +38,7 @@ function builder({ type, default: defaultValue }: AgentParameter): {
   return { call: "Type.String(", ...text };
 }
 
-/** Pacemaker also treats user names as secret, but an author needs to see them. */
+/** Whether a parameter is a secret. Pacemaker also treats user names as secret, but an author needs to see them. */
 function isConfidential({ name, secret }: AgentParameter): boolean {
   return secret && name !== "user";
 }

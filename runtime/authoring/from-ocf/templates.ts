@@ -54,7 +54,10 @@ function timeoutsOf({ metadata }: OcfOrigin): string {
   return [...found].map(([operation, timeout]) => `${operation}: ${JSON.stringify(timeout)}`).join(", ");
 }
 
-/** Permissions besides `run`. The host treats unusual variables as able to load code, so they need a grant. */
+/**
+ * The permissions besides `run`. The plugin host treats unusual environment variables as able to load code, so they
+ * need a permission.
+ */
 function otherPermissions(origin: OcfOrigin): string[] {
   const unusual = origin.metadata.parameters.filter(({ name }) => !/^\w+$/.test(name));
   const variables = unusual.map(({ name }) => `OCF_RESKEY_${name}=*`);
@@ -179,8 +182,8 @@ function exampleValue({ type }: AgentParameter): unknown {
 
 /** The plugin's test, with a fake of the OCF agent. */
 export function testText(name: string, { reference, path, metadata }: OcfOrigin): string {
-  const required = metadata.parameters.filter((one) => one.required && one.default === undefined);
-  const parameters = Object.fromEntries(required.map((one) => [one.name, exampleValue(one)]));
+  const required = metadata.parameters.filter((parameter) => parameter.required && parameter.default === undefined);
+  const parameters = Object.fromEntries(required.map((parameter) => [parameter.name, exampleValue(parameter)]));
   return `// The conformance tests, with a fake of the OCF agent. To run the real ${reference}, use \`systole agent run\`.
 
 import { createFakeWorld, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
@@ -209,8 +212,8 @@ testResourceAgent(agent, {
 }
 
 export function readmeText(name: string, { reference, metadata }: OcfOrigin): string {
-  const required = metadata.parameters.filter((one) => one.required && one.default === undefined);
-  const params = required.map((one) => ` ${one.name}=VALUE`).join("");
+  const required = metadata.parameters.filter((parameter) => parameter.required && parameter.default === undefined);
+  const params = required.map((parameter) => ` ${parameter.name}=VALUE`).join("");
   return `# ${name}
 
 A resource agent for Systole with the parameters of \`${reference}\`. It calls that OCF agent until you have replaced its functions.
@@ -221,7 +224,7 @@ systole agent run start .${params === "" ? "" : ` --params${params}`}
 systole agent run stop .
 systole docs .                              its pages, from its schema
 systole plugin add .                        all nodes of the cluster get it
-systole resource create mine ${name}${required.map((one) => ` --param ${one.name}=VALUE`).join("")}
+systole resource create mine ${name}${required.map((parameter) => ` --param ${parameter.name}=VALUE`).join("")}
 \`\`\`
 `;
 }

@@ -10,7 +10,7 @@ export interface PackageFile {
   readonly isExecutable?: boolean;
 }
 
-/** A fixed time, so that the same files give the same archive. */
+/** Builds the tarball. All files get a fixed time, so that the same files give the same archive. */
 export async function archiveOf(files: readonly PackageFile[]): Promise<Uint8Array> {
   const entries = files.map(({ path, body, isExecutable }) => ({
     header: { name: `package/${path}`, size: body.length, mode: isExecutable ? 0o755 : 0o644, mtime: new Date(0) },

@@ -26,7 +26,7 @@ export interface Licences {
   readonly unlicensed: readonly string[];
 }
 
-/** `inputs`: the files of the bundle, relative to `base`. */
+/** Collects the licences for a bundle. `inputs` has the bundle's source files, relative to `base`. */
 export function licencesOf(inputs: readonly string[], base: string, project: string): Licences {
   const directories = new Set(
     inputs.filter((file) => !file.startsWith("systole:")).map((file) => dirname(join(base, file))),
@@ -34,9 +34,9 @@ export function licencesOf(inputs: readonly string[], base: string, project: str
   const found = [...directories].flatMap(
     (directory) => libraryAround(installedPackageOf(directory) ?? directory) ?? [],
   );
-  const libraries = [...new Map(found.map((one) => [one.label, one])).values()]
+  const libraries = [...new Map(found.map((library) => [library.label, library])).values()]
     .filter(({ directory }) => directory !== project)
-    .sort((one, other) => (one.label < other.label ? -1 : 1));
+    .sort((first, second) => (first.label < second.label ? -1 : 1));
 
   const usesZx = inputs.some((file) => file.startsWith("systole:zx/"));
   const provided = [RELEASE_ROOT, releasePackage("typebox"), usesZx ? releasePackage("zx") : undefined].flatMap(
@@ -53,12 +53,17 @@ export function licencesOf(inputs: readonly string[], base: string, project: str
   };
 }
 
-/** Installed packages may have a named package.json in a subdirectory too, without their licence. */
+/**
+ * The root of the installed package that contains a directory. The nearest package.json would not do: a subdirectory
+ * may have a named one too, without the licence.
+ */
 function installedPackageOf(directory: string): string | undefined {
   return /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(directory)?.[0];
 }
 
-/** A package.json without a name only sets the module type of a subdirectory. */
+/**
+ * The nearest package at or above a directory. A package.json without a name only sets the module type, and is skipped.
+ */
 function libraryAround(directory: string): Library | undefined {
   const file = join(directory, "package.json");
   const settings = existsSync(file) ? tryParseJson(readFileSync(file, "utf8")) : undefined;

@@ -44,7 +44,10 @@ export interface PackedPlugin {
   readonly warnings: readonly string[];
 }
 
-/** The plugin runs once in the sandbox, so that nothing is packed that a node would refuse. Throws SystoleError. */
+/**
+ * Builds the files of the package. The plugin runs once in the sandbox, so that nothing is packed that a node would
+ * refuse. Throws SystoleError.
+ */
 export async function packPlugin(directory: string, key?: KeyObject): Promise<PackedPlugin> {
   const { name: packageName }: Record<string, unknown> = readManifest(directory);
   const project = realpathSync(directory);
@@ -56,6 +59,7 @@ export async function packPlugin(directory: string, key?: KeyObject): Promise<Pa
 
   const source = withWorkspace(opened);
   const sandboxed = await orPluginFailure(build(source, false));
+  // A transport runs outside the sandbox, so it is bundled again, with the real globals.
   const isTransport = sandboxed.manifest.kind === "transport";
   const { bytes, sha512, manifest, inputs } = isTransport ? await orPluginFailure(build(source, true)) : sandboxed;
 
@@ -94,12 +98,15 @@ function textFile(path: string, text: string): PackageFile {
   return { path, body: Buffer.from(text) };
 }
 
-/** As npm names it. */
+/** The tarball's file name, as npm would choose it. */
 export function tarballName({ packageName, version }: PackedPlugin): string {
   return `${packageName.replace(/^@/, "").replace(/[^\w.~-]/g, "-")}-${version}.tgz`;
 }
 
-/** Returns its size in bytes. Only types are exported, so that importing the package never runs the plugin. */
+/**
+ * Writes the tarball, and returns its size in bytes. The package exports only types, so that importing it never runs
+ * the plugin.
+ */
 export async function writeTarball({ project, manifest, files }: PackedPlugin, file: string): Promise<number> {
   const members = Object.entries(readManifest(project)).filter(([member]) => DESCRIPTIVE_MEMBERS.has(member));
   const own: Record<string, unknown> = Object.fromEntries(members);
@@ -117,19 +124,19 @@ export async function writeTarball({ project, manifest, files }: PackedPlugin, f
   return bytes.length;
 }
 
-/** Leaves the archive to npm. Returns the directory. */
+/** Writes the files into the project, for `npm pack` to archive. Returns their directory. */
 export function writePackedDirectory({ project, files }: PackedPlugin): string {
   const directory = join(project, PACKED_DIRECTORY);
   writing(directory, () => {
     mkdirSync(directory, { recursive: true });
-    // That of an earlier bundle would be invalid.
+    // The signature of an earlier bundle would be invalid.
     rmSync(join(project, PACKED_FILES.signature), { force: true });
     for (const { path, body } of files) writeFileSync(join(project, path), body);
   });
   return directory;
 }
 
-/** npm publishes the project's package.json as it is. */
+/** Warns of `dependencies` in the project's package.json, which npm publishes as it is. */
 export function dependencyWarnings({ project }: PackedPlugin): string[] {
   const names = Object.keys(readManifest(project).dependencies ?? {});
   if (names.length === 0) return [];

@@ -12,7 +12,7 @@ import { releaseFile } from "../../plugin-host/release.ts";
 export const RELEASE_ROOT = dirname(releaseFile("package.json", "../package.json"));
 
 const Versions = Type.Optional(Type.Record(Type.String(), Type.String()));
-/** Other members are kept as they are. */
+/** The members of a package.json that are read here. Other members are kept as they are. */
 const Manifest = Type.Object({ dependencies: Versions, devDependencies: Versions, optionalDependencies: Versions });
 export type Manifest = Static<typeof Manifest>;
 
@@ -44,7 +44,7 @@ export function jsonText(content: unknown): string {
   return `${JSON.stringify(content, null, 2)}\n`;
 }
 
-/** A checkout that runs from source has no types until it is built. */
+/** A warning if this release has no type declarations, as in a checkout that has not been built. */
 export function typesWarning(): string | undefined {
   if (existsSync(join(RELEASE_ROOT, "dist/types"))) return undefined;
   return `This build of Systole has no types, so "npm run types" will fail. Run "npm ci && rm -r dist && npm run build" in ${RELEASE_ROOT}, then "systole vendor" in the project.`;

@@ -60,7 +60,8 @@ const README_END = `
 `;
 
 /**
- * `npm publish` takes only what `prepack` writes. Only Systole reads the condition `systole`, which names the source.
+ * The members of package.json for publishing. `npm publish` takes only what `prepack` writes. The export condition
+ * `systole` names the source, and only Systole reads it.
  */
 function publishedMembers(name: string): object {
   return { exports: { systole: `./${name}.ts`, types: `./${PACKED_FILES.types}` }, files: [PACKED_DIRECTORY] };

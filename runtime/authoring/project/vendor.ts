@@ -43,7 +43,8 @@ function releaseFiles(): PackageFile[] {
  */
 export async function vendorRelease(project: string): Promise<string> {
   const manifest = readManifest(project);
-  const member = DEPENDENCY_MEMBERS.find((one) => manifest[one]?.["systole"] !== undefined) ?? "devDependencies";
+  const member =
+    DEPENDENCY_MEMBERS.find((candidate) => manifest[candidate]?.["systole"] !== undefined) ?? "devDependencies";
   const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
   const bytes = await archiveOf(releaseFiles());
   // npm does not notice new contents under the same file name.

@@ -1,5 +1,6 @@
-// What the checks work with: the agent, its resource and the real service, and the steps that bring them into a known
-// state.
+// The test bench of `systole conform --real`, which each check gets: the agent, its resource and the real service, with
+// the steps that bring them into a known state. The "parts" of a service are its processes, addresses and mounts
+// (service.ts).
 
 import { recordEvidence } from "../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked, Violation } from "../../../sdk/testing/conformance/finding.ts";
@@ -9,12 +10,13 @@ import type { RuleName } from "./rules.ts";
 import { formatParts, type Part, Service, signalAll, without } from "./service.ts";
 
 /**
- * For a first try, where an agent would otherwise use up its timeout. Only the agent's own timeout proves a violation.
+ * The timeout of a first try, where an agent might otherwise use up its whole timeout. Only a failure within the
+ * agent's own timeout proves a violation.
  */
 export const SHORT_TIMEOUT_MS = 2_500;
 
 export interface Check {
-  /** The path of a function without which the rule does not apply. */
+  /** The agent's function without which the rule does not apply, such as `promotion.promote`. */
   readonly needs?: string;
   /** Throws Violation or NotChecked. It may leave the service running or stopped, but not damaged. */
   (bench: Bench): Promise<void>;
@@ -26,7 +28,7 @@ export function needing(needs: string, check: Check): Check {
 
 export type Checks = Partial<Record<RuleName, Check>>;
 
-/** `when` and `what` are clauses. */
+/** A violation of a rule. `when` describes the situation and `what` the observation, each as a clause. */
 export function violation(rule: RuleName, when: string, what: string): Violation {
   return new Violation(rule, when === "" ? what : `${when}, ${what}`);
 }
@@ -40,7 +42,7 @@ export class Bench {
   /** False once a promotion was not possible. */
   #mayPromote = true;
 
-  /** What exists now is not the service's. */
+  /** Create it after the setup: whatever exists at this time does not count as a part of the service. */
   constructor(agent: HostedAgent, resource: Resource, sibling: Resource | undefined) {
     this.agent = agent;
     this.resource = resource;
@@ -48,6 +50,7 @@ export class Bench {
     this.service = new Service(agent);
   }
 
+  /** Starts the service. A failure violates `rule`, or `ruleIfPromoted` if the service has come up promoted. */
   async start(rule: RuleName, when = "", ruleIfPromoted: RuleName = "starts-unpromoted"): Promise<void> {
     this.service.endSetup();
     const failure = await this.resource.operate("start");
@@ -87,8 +90,8 @@ export class Bench {
   }
 
   /**
-   * Promotes the service if it can: that role has the clients and the data, and an unpromoted instance may only be
-   * waiting.
+   * Runs the service, and promotes it if possible: the promoted role has the clients and the data, while an unpromoted
+   * instance may only be waiting.
    */
   async ensureServing(): Promise<void> {
     const { resource } = this;
@@ -99,13 +102,13 @@ export class Bench {
     this.#mayPromote &&= await resource.awaitCandidacy();
     if (!this.#mayPromote || (await resource.operate("promote")) === undefined) return;
 
-    // promote-works reports it.
+    // The promotion has failed, which the rule promote-works reports. Continue unpromoted.
     this.#mayPromote = false;
     await this.reset();
     await this.ensureRunning();
   }
 
-  /** The parts of the serving service. */
+  /** Makes sure that the service is serving, and returns its parts. */
   async parts(): Promise<Part[]> {
     await this.ensureServing();
     const parts = this.service.parts();
@@ -122,7 +125,7 @@ export class Bench {
   /** Runs `work` while all processes of the serving service are suspended. */
   async whileFrozen<Result>(work: (processes: readonly Part[]) => Promise<Result>): Promise<Result> {
     await this.ensureServing();
-    // Once frozen, a helper that would soon end by itself looks like a process that is left.
+    // Let short-lived helpers end first. Once frozen, they would look like processes that were left behind.
     await this.service.lasting();
 
     const processes = this.service.parts().filter(({ process }) => process !== undefined);

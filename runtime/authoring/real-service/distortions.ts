@@ -1,5 +1,5 @@
-// Changes to the replies that an agent gets, made between the plugin host and the sandbox. The programs and the service
-// are real.
+// Distortions: changes to the replies that an agent gets from programs and connections, such as an added warning or a
+// refused connection. They are made between the plugin host and the sandbox; the programs and the service are real.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { AgentError, type ByteReader, type Subprocess } from "../../../sdk/mod.ts";
@@ -9,7 +9,7 @@ import type { Interposer } from "./hosted-agent.ts";
 
 const WARNING = "WARNING: this option is deprecated and will be removed in a future release\n";
 const SERVER_ERROR = { status: 500, statusText: "Internal Server Error" };
-/** Keeps a buffer in the sandbox from joining the pieces again. */
+/** The pause between two pieces of a reply. It keeps a buffer in the sandbox from joining them again. */
 const PIECE_PAUSE_MS = 3;
 
 /** `onChange` is called for each reply that is changed. */

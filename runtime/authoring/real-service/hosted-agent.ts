@@ -21,6 +21,7 @@ export const STATE_DIRECTORY = "/run/systole-conform";
 /** The arguments of `ctx.daemon.start`. */
 export type Launch = Parameters<Daemon["start"]>;
 
+/** Wraps the capabilities that the plugin host gives the agent. */
 export type Interposer = (context: HostContext) => HostContext;
 
 export class HostedAgent {
@@ -63,7 +64,7 @@ export class HostedAgent {
     return this.host.manifest;
   }
 
-  /** As at a restart of the node: the services keep running, and only stored state remains. */
+  /** Restarts the plugin, as a restart of the node would: the services keep running, and only stored state remains. */
   async restart(): Promise<void> {
     const { cluster } = this;
     await this.#host?.close();
@@ -87,7 +88,7 @@ export class HostedAgent {
     });
   }
 
-  /** A traced call would not do: its secrets are redacted. */
+  /** Records the arguments of each `daemon.start`. The traced call would not do, because its secrets are redacted. */
   #notingLaunches(context: HostContext): HostContext {
     const { daemon } = context;
     if (daemon === undefined) return context;

@@ -1,5 +1,5 @@
-// The program of `systole conform --real` in the isolation. Nothing of the author's runs before the isolation is
-// verified.
+// The program of `systole conform --real` that runs inside the isolation (isolation/launch.ts). No code of the plugin's
+// author runs before the isolation is verified.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -25,7 +25,9 @@ function send(message: Message): Promise<void> {
   return new Promise((resolve) => process.send?.(message, () => resolve()));
 }
 
-/** Its output goes to a file: programs that it leaves running would keep a pipe open. */
+/**
+ * Runs the --setup command. Its output goes to a file, because programs that it leaves running would keep a pipe open.
+ */
 async function runSetup(script: string): Promise<void> {
   const file = join(STATE_DIRECTORY, "setup.log");
   const output = openSync(file, "a");

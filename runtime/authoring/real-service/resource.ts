@@ -14,7 +14,7 @@ import { notificationMeta } from "../agent/notification.ts";
 import { type HostedAgent, NODE } from "./hosted-agent.ts";
 
 const RECURRING_INTERVAL_MS = 10_000;
-/** An election among one node needs a few monitors. */
+/** How many monitors an instance gets to set its promotion score. Even an election among one node needs a few. */
 const ELECTION_MONITORS = 15;
 const SCORE_POLL_MS = 200;
 const ROLE_AFTER = { start: "running", stop: undefined, promote: "promoted", demote: "running" } as const;
@@ -80,7 +80,8 @@ export class Resource {
   }
 
   /**
-   * Monitors until the running instance offers itself for promotion, if it ever does. The cluster promotes no other.
+   * Monitors until the running instance offers itself for promotion, and returns whether it does. The cluster promotes
+   * only such an instance.
    */
   async awaitCandidacy(): Promise<boolean> {
     const { cluster, manifest } = this.#agent;
@@ -99,7 +100,10 @@ export class Resource {
     return await this.#agent.host.preflight(this.#operation("preflight"));
   }
 
-  /** Calls the function alone, whatever the state is. Resolves with its failure, as a clause. */
+  /**
+   * Calls one function of the agent, whatever the state is, without reading back. Resolves with its failure, as a
+   * clause.
+   */
   async call(verb: Action | "reload"): Promise<string | undefined> {
     const { outcome, reason } = await this.#call(this.#operation(verb), verb);
     return outcome === "done" ? undefined : `\`${verb}\` failed: ${reason}`;
@@ -111,7 +115,7 @@ export class Resource {
     const perform = async (call: AgentCall): Promise<AgentOutcome> => {
       const outcome = await this.#agent.host.call(call);
       isPromoted = action === "start" && outcome.outcome === "state" && outcome.state === "promoted";
-      // The executor would poll until the timeout.
+      // Turn a start that comes up promoted into an error. Otherwise the executor would poll until the timeout.
       return isPromoted ? { outcome: "error", code: "not-configured", reason: STARTED_PROMOTED } : outcome;
     };
 
@@ -126,7 +130,7 @@ export class Resource {
     return undefined;
   }
 
-  /** Only for changes of the role, which may depend on them. */
+  /** Sends a notification, but only for promote and demote, which may depend on it. */
   async #notify(event: string): Promise<void> {
     if (!/mote$/.test(event)) return;
     const meta = notificationMeta(this.id, { event, node: NODE }, this.#agent.cluster);

@@ -1,4 +1,5 @@
-// The rules of `systole conform --real`: those of the kit, and those that only a real service shows.
+// The rules of `systole conform --real`: those of the SDK's conformance tests, and those that only a real service
+// shows.
 
 import type { KitRule, Rule } from "../../../sdk/testing/conformance/finding.ts";
 import { AGENT_RULES, CALL_RULES } from "../../../sdk/testing/conformance/rules.ts";

@@ -1,5 +1,5 @@
-// Runs the checks of an agent against its real service: starts their program in the isolation, and waits for its
-// report.
+// Runs the checks of an agent against its real service: starts main.ts in private namespaces (the isolation), and waits
+// for its report.
 
 import { dirname } from "node:path";
 import { Value } from "typebox/value";
@@ -9,7 +9,7 @@ import { releaseFile } from "../../plugin-host/release.ts";
 import { startIsolated } from "./isolation/launch.ts";
 import { Message, type RealReport, type Request } from "./messages.ts";
 
-/** The end of stderr explains why the program has ended. */
+/** How much of the end of stderr is kept, to explain why the program has ended. */
 const KEPT_CHARACTERS = 4_096;
 
 function program(): string[] {
@@ -18,8 +18,8 @@ function program(): string[] {
 }
 
 /**
- * The release with the packages beside it, Node.js, and the compiled module of a plugin with full trust. Any other
- * plugin travels in the request.
+ * The directories that the program itself needs: the release with the packages beside it, Node.js, and the compiled
+ * module of a plugin with full trust. Any other plugin travels in the request.
  */
 function ownDirectories({ module, fullTrust }: Request["source"]): string[] {
   const release = dirname(releaseFile("package.json", "../package.json"));
@@ -35,7 +35,8 @@ function refusal(why: string): SystoleError {
 }
 
 /**
- * `directories`: those that must be visible inside, even below /tmp. Resolves when no process of the isolation is left.
+ * Runs the checks, and resolves when no process of the isolation is left. `directories` must be visible inside, even if
+ * they are below /tmp.
  */
 export async function checkRealService(
   request: Omit<Request, "outside">,
@@ -59,7 +60,7 @@ export async function checkRealService(
     last = message;
     if ("checking" in message) onRule(message.checking);
   });
-  // If it cannot be sent, the exit says why.
+  // If the request cannot be sent, the child's exit says why.
   if (child.connected) child.send({ ...request, outside }, () => undefined);
   await new Promise((resolve) => child.once("close", resolve));
 

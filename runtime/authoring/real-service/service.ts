@@ -1,5 +1,5 @@
-// The truth about the service, without asking the agent. The namespaces are private, so every process, address and
-// mount that has appeared since the setup is a part of the service, unless it belongs to the plugin host.
+// Observes the real service, without asking the agent. The check runs in private namespaces, so every process, address
+// and mount that has appeared since the setup is a "part" of the service, unless it belongs to the plugin host.
 
 import { spawnSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
@@ -30,6 +30,7 @@ const LISTENERS = [
   { tables: ["unix"], line: /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+)/gm },
 ];
 
+/** A process, an address or a mount of the service. */
 export interface Part {
   readonly key: string;
   /** "process 17 (nginx)" */
@@ -48,7 +49,7 @@ export function without(parts: readonly Part[], others: readonly Part[]): Part[]
   return parts.filter(({ key }) => !others.some((other) => other.key === key));
 }
 
-/** The processes whose parent is not among them. */
+/** The processes among `parts` whose parent is not among them. */
 export function leadersOf(parts: readonly Part[]): Part[] {
   return parts.filter(({ process }) => process && !parts.some((other) => other.process?.pid === process.parent));
 }
@@ -68,7 +69,7 @@ export function acceptsClients({ process }: Part): boolean {
   });
 }
 
-/** Without the link-local ones, which the kernel adds by itself. */
+/** The IP addresses, without the link-local ones, which the kernel adds by itself. */
 function addresses(): Part[] {
   return Object.entries(networkInterfaces()).flatMap(([label, assigned = []]) =>
     assigned
@@ -125,14 +126,17 @@ export class Service {
     return [...this.#agent.daemons].map(([pid, launch]) => ({ pid, launch })).find(({ pid }) => pids.includes(pid));
   }
 
-  /** Those of these parts that do not go away by themselves. */
+  /** Waits up to `SETTLE_MS` for these parts to go away, and returns those that remain. */
   async lasting(parts: readonly Part[] = this.parts()): Promise<Part[]> {
     const left = (): Part[] => without(parts, without(parts, this.parts()));
     await poll(() => left().length === 0, { intervalMs: POLL_MS, timeoutMs: SETTLE_MS });
     return left();
   }
 
-  /** A process stops only when it next gets a core. One in an uninterruptible wait may not do so in time. */
+  /**
+   * Suspends the processes, and waits for that: a process stops only when it next gets a core. A process in an
+   * uninterruptible wait may not stop in time.
+   */
   async freeze(processes: readonly Part[]): Promise<void> {
     signalAll(processes, "SIGSTOP");
 
@@ -145,7 +149,7 @@ export class Service {
 
   /** Takes the parts away without warning. */
   async destroy(parts: readonly Part[] = this.parts()): Promise<void> {
-    // None of them may react to the end of another.
+    // Suspend all processes first, so that none can react to the end of another.
     signalAll(parts, "SIGSTOP");
     signalAll(parts, "SIGKILL");
     for (const { removal } of parts.toReversed()) if (removal) spawnSync(removal[0], removal.slice(1));
@@ -157,8 +161,9 @@ export class Service {
   }
 
   /**
-   * Between two calls, the children of this process are daemons or helpers of the plugin host. A plugin with full trust
-   * starts programs itself.
+   * All processes but the plugin host's. Between two calls, a child of this process is either a daemon or a helper of
+   * the plugin host. The descendants of a helper are the host's too, except with full trust, where the plugin starts
+   * programs itself.
    */
   #processes(): Part[] {
     const { daemons, source } = this.#agent;

@@ -1,5 +1,6 @@
-// Runs the checks one after the other on the same service, and gives each rule its verdict. A rule is kept only if its
-// check has run to its end, and its fault has reached the agent.
+// Runs the checks of `systole conform --real` one after the other on the same service, and gives each rule its verdict.
+// A rule counts as kept only if its check has run to its end and, where the check injects a fault, that fault has
+// reached the agent (`recordEvidence`).
 
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
@@ -22,12 +23,15 @@ import type { RealReport, Request } from "./messages.ts";
 import { type RuleName, ruleOf } from "./rules.ts";
 
 /**
- * It judges the calls of the checks before it. A denial is reported even if it has caused another
- * violation.
+ * The rule that no permission was denied. It judges the calls of the checks before it. A denial is reported even if it
+ * has caused another violation.
  */
 const PERMISSIONS: RuleName = "declares-what-it-uses";
 
-/** The checks that kill come last: an agent may rightly refuse to promote a copy that has crashed. */
+/**
+ * The checks by rule, in the order in which they run. Those that kill the service come late: an agent may rightly
+ * refuse to promote a copy that has crashed.
+ */
 export const CHECKS: Readonly<Record<string, Check>> = {
   ...LIFE_CYCLE_CHECKS,
   ...REPLY_CHECKS,
@@ -44,13 +48,13 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
     recordEvidence();
   },
-  // The second edition, which must not change the verdicts of the first.
+  // The rules of the second edition run last, so that they cannot change the verdicts of the first edition.
   ...PREFLIGHT_CHECKS,
   ...RELOAD_CHECKS,
   ...COPY_CHECKS,
 };
 
-/** The other checks rely on these. */
+/** The rules on which the other checks rely. Once one of them is broken, the remaining checks are skipped. */
 const BASIC_RULES: readonly RuleName[] = [
   "start-works",
   "starts-unpromoted",
@@ -77,6 +81,7 @@ function unmetNeed({ agent, resource }: Bench, seen: string): string | undefined
 
 class Verdicts {
   readonly byRule = new Map<string, Verdict>();
+  /** What the service needs to start, but the isolation lacks. */
   needs: string | undefined;
   /** The service was ended by force, which may be why a later check cannot prepare it. */
   #wasReset = false;
@@ -104,6 +109,8 @@ class Verdicts {
       if (error instanceof NotChecked) return this.skip(rule, error.message);
       if (!(error instanceof Violation)) throw error;
 
+      // A violation is not held against the agent if the isolation lacks what the service needs. A violation of another
+      // rule than the checked one is not counted after a forced reset, or in a check of a later edition.
       if (!bench.hasStarted && rule !== PERMISSIONS) this.needs ??= unmetNeed(bench, error.seen);
       if (this.needs !== undefined) this.skip(rule, onRealMachine(this.needs));
       else if (error.rule !== rule && this.#wasReset) this.skip(rule, `after an earlier violation, ${error.seen}`);
@@ -115,6 +122,7 @@ class Verdicts {
     }
   }
 
+  /** Marks the violated rule as broken. If that is not the checked rule, the checked rule stays unchecked. */
   #blame(checked: string, { rule, seen }: Violation): void {
     if (rule !== checked) this.skip(checked, `${rule} has failed`);
 

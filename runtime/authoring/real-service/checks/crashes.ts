@@ -49,7 +49,7 @@ export const CRASH_CHECKS: Checks = {
   "sees-what-is-left": async (bench) => {
     const when = "after the main process was killed";
 
-    // Frozen, the children cannot follow their parent.
+    // The processes are frozen first, so that the children cannot exit with their parent.
     await bench.whileFrozen(async (processes) => {
       const children = without(processes, leadersOf(processes));
       if (children.length === 0) throw new NotChecked("the service has no child process");

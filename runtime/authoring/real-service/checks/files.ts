@@ -10,7 +10,7 @@ import { systemCode } from "../../../os/errors.ts";
 import { type Bench, type Checks, violation } from "../bench.ts";
 import { formatParts } from "../service.ts";
 
-/** Every machine has these. */
+/** Files of the system itself, which are never removed. */
 const SYSTEM_FILES = /^\/(proc|sys|dev|usr|bin|sbin|lib\w*)(\/|$)|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname)$/;
 const ASIDE = ".removed-by-conform";
 
@@ -20,7 +20,10 @@ export function serviceFiles({ agent, resource }: Bench): string[] {
   return [...new Set(paths)].filter((path) => !SYSTEM_FILES.test(path)).sort();
 }
 
-/** Without root, an overlay cannot rename a file whose owner or group is another's, but it can delete one. */
+/**
+ * Renames a file, or else copies and deletes it. Without root, an overlay cannot rename a file that has another owner
+ * or group, but it can delete the file.
+ */
 function move(from: string, to: string): void {
   try {
     renameSync(from, to);
@@ -32,8 +35,8 @@ function move(from: string, to: string): void {
 }
 
 /**
- * Programs and sockets stay: they may be the agent's only way to an engine. So does what cannot be renamed, such as a
- * mount point.
+ * Moves a file or directory away, and returns whether it did. Programs and sockets stay: they may be the agent's only
+ * way to an engine, such as a container engine. Whatever cannot be renamed stays too, such as a mount point.
  */
 function moveAside(path: string): boolean {
   try {

@@ -22,7 +22,7 @@ async function replaceByCopy(bench: Bench, pid: number, [program, args, options]
   const owner = options?.user === undefined ? {} : ownerOf(pid);
   await bench.ensureStopped();
 
-  // The limit on file locks is the mark of a node's processes, which the copy must not inherit.
+  // A node marks its processes by their limit on file locks. The copy gets another limit, so that it lacks the mark.
   spawnSync("prlimit", ["--locks=1024", "setsid", "--fork", program, ...(args ?? [])], {
     ...owner,
     cwd: options?.directory ?? "/",

@@ -15,11 +15,14 @@ const SLOW_SHARE = 0.5;
 const MAX_DELAY_MS = 6_000;
 const FROZEN = "when the service was frozen";
 
-/** Two rules judge it, and it may take a whole timeout. */
+/**
+ * What `monitor` returned for the frozen service. It is kept because two rules need it, and it may take a whole
+ * timeout.
+ */
 const frozenReadings = new WeakMap<Bench, Reading>();
 
 async function readUntilInactive({ resource }: Bench): Promise<Reading> {
-  // A timeout that was shortened hides what the agent would have answered.
+  // Try a short timeout first. If it expires, repeat with the full timeout, to learn what the agent would answer.
   let reading = await resource.monitor(SHORT_TIMEOUT_MS);
   if (reading.state === "timeout") reading = await resource.monitor();
 

@@ -1,4 +1,5 @@
-// The check of a reload with changed parameters. The sibling's are the only other values that are known to work.
+// The check of a reload with changed parameters. It takes the new values from the second instance (--sibling), because
+// no other values are known to work.
 
 import { isDeepStrictEqual } from "node:util";
 import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
@@ -7,7 +8,7 @@ import { type Bench, type Checks, needing, violation } from "../bench.ts";
 import type { Resource } from "../resource.ts";
 
 const RULE = "applies-new-parameters";
-/** These calls cannot tell a running service a value. */
+/** Capability calls that cannot pass a new value to a running service. */
 const WITHOUT_VALUE = /^(daemon\.|state\.|processes\.|sleep|fs\.(read|stat|list))/;
 
 async function expectApplied({ agent, service }: Bench, changed: Resource, when: string): Promise<void> {

@@ -10,7 +10,7 @@ import type { RuleName } from "../rules.ts";
 /** An agent may wait for several monitors before it decides. */
 const MONITORS = 5;
 
-/** Resolves with whether the distortion has changed any reply. */
+/** Runs `work` while the agent's replies are distorted. Resolves with whether any reply was changed. */
 async function during({ agent }: Bench, distortion: Distortion, work: () => Promise<void>): Promise<boolean> {
   let hasChanged = false;
   agent.interposer = distortion(() => {
@@ -26,7 +26,10 @@ async function during({ agent }: Bench, distortion: Distortion, work: () => Prom
   }
 }
 
-/** A harmless distortion must change no result. */
+/**
+ * Monitors, stops and starts the service under a harmless distortion, which must change no result. Resolves with
+ * whether any reply was changed.
+ */
 async function expectLifeCycle(bench: Bench, rule: RuleName, distortion: Distortion, when: string): Promise<boolean> {
   await bench.ensureServing();
   const usual = await bench.resource.monitor();

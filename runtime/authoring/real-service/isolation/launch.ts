@@ -1,5 +1,6 @@
-// Starts a program in the isolation. Whatever ends this process ends the PID namespace, and with it all of its
-// processes, mounts and networks.
+// Starts a program in the isolation: private Linux namespaces with a copy-on-write view of the machine's files, in
+// which `systole conform --real` runs the service. Whatever ends this process ends the PID namespace, and with it all
+// of its processes, mounts and networks.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -10,13 +11,16 @@ import { planLayout } from "./layout.ts";
 import { isolationScript } from "./script.ts";
 import { type Outside, ownNamespaces } from "./verify.ts";
 
-/** They name things of the machine that are not there, or change how Node.js starts. */
+/**
+ * Environment variables that are not passed on. They name things that the isolation lacks, or change how Node.js
+ * starts.
+ */
 const DROPPED_VARIABLES = /^(TMPDIR|XDG_RUNTIME_DIR|DBUS_\w+|NODE_OPTIONS|NODE_TEST_CONTEXT|SYSTOLE_SOCKET)$/;
-/** A user's PATH may lack them. */
+/** Directories that are added to the PATH, since a user's PATH may lack them. */
 const SYSTEM_PROGRAMS = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 export interface Isolated {
-  /** It has an IPC channel and a pipe for stderr. It closes when no process of the isolation is left. */
+  /** The process, with an IPC channel and a pipe for stderr. It closes when no process of the isolation is left. */
   readonly child: ChildProcess;
   /** For `isolationProblems`, which the program must call first. */
   readonly outside: Outside;
@@ -33,7 +37,9 @@ function environment(): Record<string, string | undefined> {
   return { ...Object.fromEntries(kept), PATH: path };
 }
 
-/** `directories`: those that the program needs besides the working directory, even if they are below /tmp. */
+/**
+ * Starts `command`. `directories` must be visible inside besides the working directory, even if they are below /tmp.
+ */
 export async function startIsolated(command: readonly string[], directories: readonly string[]): Promise<Isolated> {
   const directory = process.cwd();
   const needed = await Promise.all([directory, ...directories].map((path) => realpath(path)));
@@ -46,13 +52,13 @@ export async function startIsolated(command: readonly string[], directories: rea
     : { users: `${process.geteuid?.()} 0 1\n`, groups: `${process.getegid?.()} 0 1\n` };
 
   const namespaces = [...(isRoot ? [] : ["--map-root-user"]), "--mount", "--net", "--ipc", "--uts", "--pid"];
-  // In a session of its own, it cannot reach the terminal.
+  // The child runs in its own session, so that it cannot reach the terminal.
   const child = spawn("setpriv", ["--pdeathsig=KILL", "unshare", ...namespaces, "--kill-child", "sh"], {
     env: environment(),
     stdio: ["pipe", "ignore", "pipe", "ipc"],
     detached: true,
   });
-  // The exit says more than a broken pipe.
+  // A broken pipe is ignored, because the child's exit explains the failure better.
   child.stdin?.on("error", () => undefined);
   child.stdin?.end(isolationScript({ layout, label, isRoot, maps, directory, command }));
 

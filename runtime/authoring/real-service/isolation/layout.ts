@@ -1,17 +1,18 @@
-// Plans the root file system of the isolation: a copy-on-write view of the machine's files.
+// Plans the root file system of the isolation in which `systole conform --real` runs: a copy-on-write view of the
+// machine's files.
 //
-// An overlay shows one file system, and Linux refuses a user an overlay that would uncover what is below a mount. So a
-// directory with mounts below it is rebuilt entry by entry, and every other directory becomes an overlay. Nothing is
-// bound: a read-only bind still leads to the machine's sockets and pipes.
+// An overlay shows only one file system, and Linux does not let an ordinary user create an overlay that would uncover
+// what is below a mount. So a directory with mounts below it is rebuilt entry by entry, and every other directory
+// becomes an overlay. There are no bind mounts: even a read-only one leads to the machine's sockets and pipes.
 
 import type { Stats } from "node:fs";
 import { lstat, readdir, readlink } from "node:fs/promises";
 import { join } from "node:path";
 import type { Mount } from "../../../os/files/mounts.ts";
 
-/** They begin empty, or are the kernel's. */
+/** Directories that are not taken from the machine: they begin empty, or are the kernel's. */
 const PRIVATE_DIRECTORIES = ["/dev", "/proc", "/run", "/sys", "/tmp", "/var/tmp"];
-/** They hold no files, or would mount something when they are read. */
+/** File systems that are left out: they hold no files, or would mount something when they are read. */
 const KERNEL_TYPES = /^(proc|sysfs|devtmpfs|devpts|cgroup2?|nsfs|autofs|mqueue|rpc_pipefs|binfmt_misc|bpf)$/;
 /** A larger file beside a mount point, such as a swap file, is left out. */
 const MAX_COPY_BYTES = 32 * 1024 * 1024;
@@ -25,8 +26,9 @@ export type Entry =
     };
 
 export interface Layout {
+  /** The view of the machine's whole tree. */
   readonly machine: readonly Entry[];
-  /** Mounted last, so they are also visible within a private directory. */
+  /** The directories that the run needs. They are mounted last, so they are also visible within a private directory. */
   readonly needed: readonly Entry[];
 }
 
@@ -50,8 +52,8 @@ async function entriesOf(path: string, mounts: readonly Mount[]): Promise<Entry[
 }
 
 /**
- * `directories`: real paths that the run needs. Each gets an overlay of its own, in which a user can write although its
- * parents belong to root.
+ * Plans the layout. `directories` are the real paths that the run needs. Each gets its own overlay, in which a user can
+ * write although its parents belong to root.
  */
 export async function planLayout(mounts: readonly Mount[], directories: readonly string[]): Promise<Layout> {
   const needed = [...new Set(directories)].filter((path) => path !== "/" && !/^\/(proc|sys|dev$)/.test(path)).sort();

@@ -1,9 +1,9 @@
-// The shell script that builds the isolation and starts a program in it. It is the first process of the PID namespace,
-// because Node.js would not reap orphans.
+// The shell script that builds the isolation of `systole conform --real`, and starts a program in it. The shell stays
+// the first process of the PID namespace, because Node.js would not reap orphans.
 //
-// It has two stages. The first builds the mounts. The second enters a user namespace below, for which Linux locks them.
-// Even root has no rights over the machine there: it cannot undo a mount, create a device, load a module or set the
-// clock.
+// The script has two stages. The first builds the mounts. The second enters a nested user namespace, in which Linux
+// locks those mounts. Even root has no rights over the machine there: it cannot undo a mount, create a device, load a
+// module or set the clock.
 //
 // Source: user_namespaces(7), mount_namespaces(7), pivot_root(2), and the kernel's
 // Documentation/filesystems/overlayfs.rst.
@@ -22,7 +22,10 @@ export interface ScriptOptions {
   readonly command: readonly string[];
 }
 
-/** The tree is built over /sys, which every machine has and no overlay needs. */
+/**
+ * The script's shell functions. The new root is built on a tmpfs over /sys, which every machine has and no overlay
+ * needs.
+ */
 const FUNCTIONS = `
 root=/sys/root
 layers=0
@@ -64,7 +67,10 @@ link /dev/stderr fd/2
 fresh sysfs /sys ro
 fresh proc /proc nosuid,nodev,noexec`;
 
-/** These files obey root's user id in any namespace. Those of the network belong to the reader's own. */
+/**
+ * Makes the writable parts of /proc read-only, because they accept root's user id from any namespace. /proc/sys/net
+ * stays writable: it concerns only the network namespace of the process that uses it.
+ */
 const PROTECT_PROC = `
 for path in $(find $root/proc -mindepth 1 -maxdepth 1 ! -name '[0-9]*' ! -type l \\( -type d -o -perm /222 \\)); do
   mount --bind $path $path
@@ -81,8 +87,8 @@ umount --no-mtab --lazy /run/machine
 rmdir /run/machine`;
 
 /**
- * Only a process outside a user namespace may map more than one user into it. /sys is mounted again to show the new
- * network.
+ * The second stage. It waits until the first has written its id maps, because only a process outside a user namespace
+ * may map more than one user into it. /sys is mounted again to show the new network.
  */
 const SECOND_STAGE = `
 until read -r _ </proc/self/gid_map; do sleep 0.01; done
@@ -103,7 +109,7 @@ function entryLine(entry: Entry, isRoot: boolean): string {
 /** For the standard input of `sh`, in new mount, PID and network namespaces. */
 export function isolationScript({ layout, label, isRoot, maps, directory, command }: ScriptOptions): string {
   const lines = (entries: readonly Entry[]): string => entries.map((entry) => entryLine(entry, isRoot)).join("\n");
-  // A user keeps the own id, since databases refuse root, and gets the capabilities that addresses and mounts need.
+  // An ordinary user keeps their id, since databases refuse root, and gets the capabilities for addresses and mounts.
   const unshare = ["unshare", "--user", "--mount", "--net", "--ipc", "--uts", ...(isRoot ? [] : ["--keep-caps"])];
 
   return `main() {

@@ -1,9 +1,11 @@
-// Checks the isolation from inside, by what the kernel reports. It does not rely on the script that has built it.
+// Checks the isolation of `systole conform --real` from inside, by what the kernel reports. It does not rely on the
+// script that has built the isolation.
 //
-// The isolation prevents accidents only: as root, code that sets out to could still mount the machine's control groups.
-// For root, /proc/sys is covered read-only, which costs nested containers their PID namespace; shifted ids would need
-// idmapped mounts, which overlays lack. For a user, bubblewrap refuses the ambient capabilities, so Deno alone confines
-// the plugin.
+// The isolation has limits:
+// - It prevents accidents only. As root, malicious code could still mount the machine's control groups.
+// - For root, /proc/sys is covered read-only, so nested containers cannot have their own PID namespace. Shifting the
+//   ids instead would need idmapped mounts, which overlays lack.
+// - For an ordinary user, bubblewrap refuses the ambient capabilities, so Deno alone confines the plugin.
 
 import { accessSync, constants, statSync } from "node:fs";
 import type { Static } from "typebox";
@@ -16,6 +18,9 @@ const DEVICES = /^\/dev\/(null|zero|full|random|urandom|tty)$/;
 const PRIVATE_DIRECTORIES = ["/dev", "/proc", "/run", "/sys", "/tmp"];
 const KERNEL_SETTINGS = ["/proc/sys/kernel/core_pattern", "/proc/sys/vm/drop_caches", "/proc/sysrq-trigger", "/sys"];
 
+/**
+ * What the launcher tells the isolated program, so that it can tell the machine's mounts and namespaces from its own.
+ */
 export const Outside = Type.Object({
   /** The source of the mounts that were made for this run. */
   label: Type.String(),
@@ -23,7 +28,7 @@ export const Outside = Type.Object({
 });
 export type Outside = Static<typeof Outside>;
 
-/** Such as `net:[4026531840]`. */
+/** The namespaces of this process, such as `net:[4026531840]`. */
 export function ownNamespaces(): string[] {
   return NAMESPACES.flatMap((name) => procLink(`self/ns/${name}`) ?? []);
 }
@@ -49,7 +54,9 @@ export function isolationProblems({ label, namespaces }: Outside): string[] {
 
   return [
     ...(own.length < NAMESPACES.length || namespaces.length < NAMESPACES.length ? ["a namespace is unknown"] : []),
-    ...own.filter((one) => namespaces.includes(one)).map((one) => `the namespace ${one} is the machine's`),
+    ...own
+      .filter((namespace) => namespaces.includes(namespace))
+      .map((namespace) => `the namespace ${namespace} is the machine's`),
     ...(procLink("1/root") === undefined ? [] : ["the process that has made the mounts is within reach"]),
     ...mounts
       .filter((mount) => !isHarmlessDevice(mount) && (mount.source !== label || hasDevices(mount)))
