@@ -1,4 +1,5 @@
-// The entry point of the console's page. See docs/internals/control-api.md.
+// The entry point of the web console in the browser. It connects to the server, unless the page is a saved report with
+// embedded data. See docs/internals/control-api.md.
 
 import "./ui/base.css";
 import "./ui/components.css";

@@ -7,7 +7,7 @@ import { SearchBox, usePaged } from "../ui/controls.tsx";
 import { Empty, Loaded } from "../ui/status.tsx";
 import { CloseButton, Pane } from "./pane.tsx";
 
-/** Names that the list may lack: system services, and scripts in other directories. */
+/** The names that may be typed although the list lacks them: system services, and scripts in other directories. */
 const WHOLE_NAMES: Readonly<Record<AgentKind, RegExp>> = {
   "resource-agent": /^((systemd|lsb|service):\S+|ocf:[^\s:]+:[^\s:]+)$/,
   "fence-device": /^fence_\w+$/,
@@ -21,6 +21,7 @@ export function AgentPicker({ kind, onPick }: { kind: AgentKind; onPick(agent: s
   const has = (value: string) => value.toLowerCase().includes(text.toLowerCase());
   const all = agents.data ?? [];
   const typed = WHOLE_NAMES[kind].test(text) && !all.some(({ name }) => has(name));
+  // Best match first: the exact name, a part of a name, a part of a summary, and last the typed name itself.
   const found = [
     ...all.filter(({ name }) => name === text),
     ...all.filter(({ name }) => name !== text && has(name)),

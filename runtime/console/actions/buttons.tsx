@@ -1,5 +1,5 @@
-// The buttons that views place. They render nothing for a reader or in a report, and are disabled while the page is
-// stale.
+// The buttons that change the cluster, for use in the views. They render nothing for a read-only user or in a saved
+// report, and are disabled while the page has no live connection.
 
 import type { ComponentChildren } from "preact";
 import type { LeftBehind, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
@@ -94,7 +94,10 @@ function maintenanceButton(enabled: boolean, node?: string) {
   return actionButton(text, `${text} of ${node ?? "the cluster"}`, action);
 }
 
-/** Ends a move, standby or maintenance. A stop of the whole cluster is ended on the command line. */
+/**
+ * The button that ends a move, standby or maintenance that is still in effect. A stop of the whole cluster has no
+ * button: it is ended on the command line.
+ */
 export const LeftBehindAction = forAdministrators(({ item }: { item: LeftBehind }) => {
   const action = remedyOf(item);
   const text = item.kind === "move" ? "Clear move" : `End ${item.kind}`;
@@ -108,7 +111,7 @@ function remedyOf({ kind, node, resource, metaAttribute, command }: LeftBehind):
   }
   if (node !== undefined)
     return kind === "standby" ? { action: "online", node } : { action: "maintenance", enabled: false, node };
-  // A node of 0.2.0 names no resource, so the lack of one does not mean the whole cluster.
+  // Recognise the cluster's maintenance by its command. A node of 0.2.0 omits `resource` for a resource's item too.
   return command === "systole maintenance off" ? { action: "maintenance", enabled: false } : undefined;
 }
 

@@ -38,11 +38,15 @@ export function CreateConstraintForm({ resource = "", onPreview }: FormProps & {
   );
 }
 
-/** A constraint on the same resources and nodes replaces the old one, so these cannot be changed. */
+/**
+ * Edits a constraint by adding a new one, which replaces the old one on the same resources and nodes. The form
+ * therefore cannot change those resources and nodes.
+ */
 export function EditConstraintForm({ id, onPreview, reloads }: FormProps & { id: string }) {
   const form = useQuery("constraintForm", { id }, reloads);
   const [edited, setEdited] = useState<Constraint>();
   const { base, keptId, constraint: present } = form.data ?? {};
+  // After a reload, keep the user's edits only if the constraint still has the same subject and target.
   const constraint =
     present && edited?.subject === present.subject && edited.target === present.target ? edited : present;
 
@@ -80,13 +84,14 @@ export function EditConstraintForm({ id, onPreview, reloads }: FormProps & { id:
 
 interface FieldsProps {
   constraint: Constraint;
+  /** An existing constraint is edited, so its kind, resources, node and roles cannot be changed. */
   isFixed: boolean;
   onChange(constraint: Constraint): void;
 }
 
-/** `own` may be a tag, which `names` lacks. */
-function choicesOf(names: readonly string[], own: string, none: string): Choice[] {
-  return [["", none], ...namedChoices([...names, own || []].flat())];
+/** The choices of a list. They include the selected value, which may be a tag that `names` lacks. */
+function choicesOf(names: readonly string[], selected: string, none: string): Choice[] {
+  return [["", none], ...namedChoices([...names, selected || []].flat())];
 }
 
 function ConstraintFields(props: FieldsProps) {
@@ -95,7 +100,7 @@ function ConstraintFields(props: FieldsProps) {
   const { kind, score: usualScore } = VERBS[verb];
   const { nodes = [], resources } = snapshot.value?.status ?? {};
   const ids = allResources(resources).map(({ id }) => id);
-  const verbs = Object.entries(VERBS).filter(([, one]) => !isFixed || one.kind === kind);
+  const verbs = Object.entries(VERBS).filter(([, relation]) => !isFixed || relation.kind === kind);
 
   const setVerb = (next: string) => {
     if (!isVerb(next)) return;
@@ -130,7 +135,7 @@ function ConstraintFields(props: FieldsProps) {
         />
         <SelectField
           label="Relation"
-          choices={verbs.map(([name, one]): Choice => [name, `${one.kind}: ${one.text}`])}
+          choices={verbs.map(([name, relation]): Choice => [name, `${relation.kind}: ${relation.text}`])}
           value={verb}
           onInput={setVerb}
         />
@@ -162,7 +167,7 @@ function ConstraintOptions({ constraint, isFixed, onChange }: FieldsProps) {
   const { kind } = VERBS[verb];
   const all = allResources(snapshot.value?.status.resources);
   const isPromotable = (id: string) =>
-    all.some((one) => one.kind === "promotable" && allResources([one]).some((part) => part.id === id));
+    all.some((clone) => clone.kind === "promotable" && allResources([clone]).some((part) => part.id === id));
 
   return (
     <>

@@ -30,7 +30,7 @@ export function DemoButtons({ node }: { node: NodeStatus }) {
   return state === undefined || !isAdministrator.value ? null : <Buttons node={state} caption="Demo" />;
 }
 
-/** For a page that has no node's card to put them on, because no node runs. */
+/** The buttons of all nodes. They are shown while no node runs, when the page has no node cards to put them on. */
 export function AllDemoButtons() {
   const nodes = isAdministrator.value ? demoNodes.value : [];
   return nodes.map((node) => <Buttons key={node.name} node={node} caption={node.name} />);

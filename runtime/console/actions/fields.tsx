@@ -57,8 +57,8 @@ export function TextField({ label, hint, onInput, suggestions, type = "text", ..
       {suggestions && <input {...common} type="text" list={`${id}-list`} />}
       {suggestions && (
         <datalist id={`${id}-list`}>
-          {suggestions.map((one) => (
-            <option key={one} value={one} />
+          {suggestions.map((suggestion) => (
+            <option key={suggestion} value={suggestion} />
           ))}
         </datalist>
       )}
@@ -101,10 +101,13 @@ export function Checkbox(props: {
   );
 }
 
-/** Only what differs from the form's own values, by name. An empty value deletes. */
+/** The values that the user has changed in a form, by the name of the field. An empty value deletes the setting. */
 export type Edits = ReadonlyMap<string, string>;
 
-/** Without the deletions of what is not set, as after a reload of the form. */
+/**
+ * The edits that differ from the fields' present values, which a reload of the form may have changed. The edit of a
+ * hidden secret always counts, because its value is unknown.
+ */
 export function changedValues(fields: readonly Field[], edits: Edits): Record<string, string> {
   return Object.fromEntries(
     fields.flatMap(({ name, value = "", isHidden }) => {

@@ -12,7 +12,7 @@ const MENU_WIDTH_PX = 200;
 /** Its tooltip is the title of the task, which names the object. */
 export function TaskButton(props: { opens: Task; class?: string; children: ComponentChildren }) {
   const open = (event: { currentTarget: HTMLElement }) => {
-    // The focus returns to the menu's button, and from the dialog to there.
+    // Close the menu first. That focuses the menu's button, to which the focus returns when the dialog closes.
     event.currentTarget.closest<HTMLElement>("[popover]")?.hidePopover();
     task.value = props.opens;
   };

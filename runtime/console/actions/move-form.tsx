@@ -26,16 +26,16 @@ export function MoveForm({ resource, onPreview }: FormProps & { resource: Resour
   const [promoted, setPromoted] = useState(resource.kind === "promotable");
   const [lifetime, setLifetime] = useState("");
 
-  const activities = allResources([resource]).flatMap((one) => one.activities);
+  const activities = allResources([resource]).flatMap((part) => part.activities);
   const remarkOn = ({ name, state, standby, maintenance }: NodeStatus): string => {
-    const role = activities.find((one) => one.node === name && one.role !== "Stopped")?.role;
+    const role = activities.find((activity) => activity.node === name && activity.role !== "Stopped")?.role;
     const here = role && (role === "Promoted" ? "promoted here" : "runs here");
     const remarks = [here, state !== "online" && state, standby && "standby", maintenance && "maintenance"].filter(
       Boolean,
     );
     return remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`;
   };
-  const nodes = (snapshot.value?.status.nodes ?? []).map((one): Choice => [one.name, remarkOn(one)]);
+  const nodes = (snapshot.value?.status.nodes ?? []).map((candidate): Choice => [candidate.name, remarkOn(candidate)]);
 
   const submit = () => {
     const target = direction === "to" ? { to: node } : { from: node };

@@ -70,6 +70,7 @@ async function follow(request: ApplyRequest, report: (outcome: Outcome) => void,
     }
   } catch (error) {
     const { code, message, details } = failureOf(error);
+    // The action may have run if the server has accepted it, or if the response was lost.
     report({ state: isAccepted || code === "unreachable" ? "unknown" : "refused", code, text: message, details });
   }
 }

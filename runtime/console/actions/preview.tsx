@@ -10,7 +10,7 @@ import { Badge, Callout, Callouts } from "../ui/status.tsx";
 
 const INTERRUPTIONS: Readonly<Record<string, string>> = { Stop: "Stops", Demote: "Demoted", Stall: "Stalls" };
 
-/** Without `isPlanned`, the lack of steps does not mean that nothing follows. */
+/** `isPlanned` is false for an action whose steps are not predicted. Its empty list of steps is then not shown. */
 export function PreviewBody({ preview, isPlanned }: { preview: ActionPreview; isPlanned: boolean }) {
   const { unchanged, veto, risks, warnings, notes, steps, isUnknown, diff, command } = preview;
   return (

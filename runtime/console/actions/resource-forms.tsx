@@ -15,7 +15,7 @@ import type { FormProps } from "./task.ts";
 
 const ID_PATTERN = "[^\\s*\\-][^\\s*]*";
 
-/** The user's edits of a form: the fields that show them, and the members of the action that they make. */
+/** Holds the user's edits of a resource. Returns the changed values for the action, and the fields to render. */
 function useSettings(form: ResourceForm | undefined) {
   const [parameters, setParameters] = useState<Edits>(new Map());
   const [meta, setMeta] = useState<Edits>(new Map());

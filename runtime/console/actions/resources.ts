@@ -2,7 +2,7 @@
 
 import type { ResourceStatus } from "../../model/status/schema.ts";
 
-/** Each one before its members. */
+/** All resources at any depth, each before its members. */
 export function allResources(resources: readonly ResourceStatus[] = []): ResourceStatus[] {
   return resources.flatMap((resource) => [resource, ...allResources(resource.members)]);
 }

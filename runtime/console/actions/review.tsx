@@ -15,7 +15,7 @@ import { PreviewBody } from "./preview.tsx";
 
 interface ReviewProps {
   request: PreviewRequest;
-  /** Previews another request, or with a copy the same one again. */
+  /** Previews another request. Pass a copy of the current request to repeat its preview. */
   onChange(request: PreviewRequest): void;
   /** Returns to the form, if there is one. */
   onBack: ((isStale: boolean) => void) | undefined;
@@ -42,7 +42,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
       Back
     </button>
   );
-  // The values of an edit form are stale, too.
+  // The button for an outdated preview. An edit form (it has a `base`) is outdated too, so the form is reloaded.
   const again = (
     <button
       type="button"

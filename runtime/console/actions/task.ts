@@ -6,7 +6,9 @@ import type { Action, PreviewRequest } from "../../web/actions/contract.ts";
 
 export interface FormProps {
   onPreview(request: PreviewRequest): void;
-  /** Rises when the configuration has changed under the form. It then reads its values again, and keeps the user's. */
+  /**
+   * Rises when the configuration has changed while the form is open. The form then reloads, and keeps the user's edits.
+   */
   readonly reloads: number;
 }
 

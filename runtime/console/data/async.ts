@@ -4,7 +4,9 @@ import { type Inputs, useEffect } from "preact/hooks";
 
 export const sleep = (durationMs: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, durationMs));
 
-/** Starts `work` whenever the inputs change. Its signal fires at their next change, or when the component goes. */
+/**
+ * Starts `work` whenever the inputs change. `ended` is aborted at their next change, or when the component unmounts.
+ */
 export function useAsyncEffect(work: (ended: AbortSignal) => Promise<void>, inputs: Inputs): void {
   useEffect(() => {
     const controller = new AbortController();

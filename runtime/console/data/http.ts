@@ -4,12 +4,15 @@ import { signal } from "@preact/signals";
 import type { LoginResult } from "../../web/auth/routes.ts";
 import type { ApiFailure } from "../../web/contract.ts";
 
-/** runtime/web/auth/sessions.ts says what the key is for. */
+/**
+ * The header with the change key: a second secret besides the cookie, which changes need
+ * (runtime/web/auth/sessions.ts).
+ */
 const CHANGE_KEY_HEADER = "systole-change-key";
-/** Its name in the browser's storage, which consoles below different paths of one proxy share. */
+/** The key's name in the browser's storage. It has the path, because consoles behind one proxy share that storage. */
 const CHANGE_KEY = `${CHANGE_KEY_HEADER} ${location.pathname}`;
 
-/** Why the page has no session. Any request may find that out. */
+/** Why the page has no session; undefined while it has one. Any request that gets the status 401 sets it. */
 export const loggedOut = signal<ApiFailure | undefined>(undefined);
 
 /** An expected failure, with the server's code and message; `unreachable` if the server did not respond. */
@@ -51,7 +54,7 @@ export async function logOut(): Promise<void> {
   loggedOut.value = { code: "login-required", message: "You have logged out.", details: [] };
 }
 
-/** Tabs share their session, so a login or logout in another one changes who this one is. */
+/** Calls the listener at a login or logout in another tab. Tabs share their session, so this tab's user changes too. */
 export function onLoginElsewhere(listener: () => void): void {
   addEventListener("storage", ({ key }) => key === CHANGE_KEY && listener());
 }

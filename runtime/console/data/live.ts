@@ -1,4 +1,5 @@
-// Keeps the shared state current from the server's feed, and marks it as stale whenever that is in doubt.
+// Keeps the shared state (state.ts) current from the server's feed, a stream of server-sent events. It marks the state
+// as stale whenever the feed may have stopped or fallen behind.
 
 import { batch, signal } from "@preact/signals";
 import type { DemoNodeState, FeedMessage, NodeLink } from "../../web/contract.ts";
@@ -20,15 +21,15 @@ const OUTAGES: Readonly<Record<Outage | "closed" | "hidden", { title: string; re
 
 /** When the node last confirmed the snapshot, which is not sent again while it stays the same. */
 export const confirmedEpochMs = signal(0);
-/** The CIB keeps changing. The snapshot does not tell: it is read at longer intervals then. */
+/** True while the CIB keeps changing. The snapshots do not show that, because the server reads them less often then. */
 export const isClusterBusy = signal(false);
 /** Empty outside the demo, and while its launcher is unreachable. */
 export const demoNodes = signal<readonly DemoNodeState[]>([]);
 
-/** Returns the function that stops it. */
+/** Follows the feed while the tab is visible. Returns a function that stops following it. */
 export function followFeed(): () => void {
   const feed = new LiveFeed();
-  // A browser opens only six connections to a host, so hidden tabs give theirs up.
+  // A browser opens only six connections to a host, so a hidden tab closes its connection.
   const follow = (): void => (document.hidden ? feed.close("hidden") : feed.resume());
   document.addEventListener("visibilitychange", follow);
   follow();

@@ -11,7 +11,7 @@ export type Ask = <Name extends QueryName>(name: Name, params: QueryParams<Name>
 
 let ask: Ask = (name, params) => request(`query/${name}`, params);
 
-/** Replaces the server, in a report. */
+/** Answers all queries with this function instead of the server. A saved report has no server. */
 export function answerWith(other: Ask): void {
   ask = other;
 }
@@ -31,7 +31,9 @@ export interface QueryState<Result> {
 /** A burst of changes causes at most one request in this time. */
 const MIN_INTERVAL_MS = 250;
 
-/** Loads again when `version` changes, and after a lost connection. Requests never overlap. */
+/**
+ * Runs a query, and runs it again when `version` changes, and when a lost connection is back. Requests never overlap.
+ */
 export function useQuery<Name extends QueryName>(
   name: Name,
   params: QueryParams<Name>,
@@ -90,7 +92,7 @@ class Loader<Result> {
       }
       this.loading = this.#wanted;
       this.#notify();
-      // An expensive query leaves the node idle for as long as it took.
+      // Pause for at least as long as the query took, so that an expensive query cannot keep the node busy.
       const pauseMs = Math.max(MIN_INTERVAL_MS, performance.now() - startedMs);
       await sleep(pauseMs);
     }

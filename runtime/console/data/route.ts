@@ -1,4 +1,4 @@
-// The location within the console. It is kept in the URL's fragment, so that links work in a report, too.
+// The location within the console. It is kept in the URL's fragment, so that links also work in a saved report.
 
 import { signal } from "@preact/signals";
 

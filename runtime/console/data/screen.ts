@@ -1,5 +1,5 @@
-// The size of the screen, for views that order their parts by it. CSS alone would leave the order of the keyboard
-// behind.
+// Tells whether the screen is narrow, for views that then reorder their parts. Reordering them by CSS alone would not
+// change the order of the keyboard focus.
 
 import { signal } from "@preact/signals";
 

@@ -1,4 +1,5 @@
-// The state that all views share. A source writes it; views only read it.
+// The state that all views share. The server's feed (live.ts) or a saved report writes it, and views only read it. A
+// saved report is the console as one HTML file, with its data embedded (runtime/web/report.ts).
 
 import { computed, signal } from "@preact/signals";
 import type { StatusEvent } from "../../model/status/schema.ts";
@@ -15,7 +16,7 @@ export const freshness = signal<Freshness>({ state: "connecting" });
 /** Undefined in a report. */
 export const session = signal<SessionInfo | undefined>(undefined);
 export const snapshot = signal<Snapshot | undefined>(undefined);
-/** Those that were pushed since the page opened, oldest first. */
+/** The latest events that the server has pushed since the page opened, oldest first. */
 export const liveEvents = signal<readonly StatusEvent[]>([]);
 
 export const isAdministrator = computed(() => session.value?.viewer.role === "administrator");

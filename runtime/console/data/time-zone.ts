@@ -17,12 +17,12 @@ export function chooseTimeZone(name: string): void {
   withStorage((storage) => storage.setItem(KEY, name));
 }
 
-/** An update of the browser may have dropped a stored name. */
+/** The name, if the browser knows that zone. An update of the browser may have dropped a stored name. */
 function usable(name: string | null | undefined): string | undefined {
   return name && (name === "UTC" || Intl.supportedValuesOf("timeZone").includes(name)) ? name : undefined;
 }
 
-/** At that moment, so that summer time is right for past events, too. */
+/** The chosen zone's offset from UTC at that date, so that summer time is right for past events too. */
 export function offsetMinutes(date: Date): number {
   if (timeZone.value === undefined) return -date.getTimezoneOffset();
   if (timeZone.value === "UTC") return 0;

@@ -1,5 +1,5 @@
-// Notices that the feed has fallen silent or behind. The browser reports neither: a frozen server and a dead network
-// leave the stream open.
+// Detects that the server's feed of updates has fallen silent or behind. The browser reports neither: a frozen server
+// and a dead network leave the stream open.
 
 export const TICK_MS = 500;
 /**
@@ -7,19 +7,20 @@ export const TICK_MS = 500;
  */
 const SILENT_TICKS = 8;
 /**
- * A longer gap between two ticks means that the computer has slept, and a longer delay that the network cannot keep up.
+ * The limit for the gap between two ticks, and for the delay of a ping. A longer gap means that the computer has slept.
+ * A longer delay means that the network cannot keep up.
  */
 const MAX_DELAY_MS = 10_000;
-/** Per ping: far more than two clocks drift apart in a second. */
+/** The allowance for clock drift at each ping. It is far more than two clocks drift apart in a second. */
 const DRIFT_MS = 1;
 
 export type Outage = "silent" | "behind";
 
-/** For one stream. It takes the wall clock, because the monotonic one stands still while a computer sleeps. */
+/** Watches one connection. It uses the wall clock, because the monotonic clock stands still while a computer sleeps. */
 export class Watchdog {
   #silentTicks = 0;
   #tickEpochMs: number;
-  /** The difference between the clocks, from the fastest ping. */
+  /** How far the browser's clock is ahead of the server's, estimated from the fastest ping. */
   #offsetMs = Number.POSITIVE_INFINITY;
 
   constructor(nowEpochMs: number) {

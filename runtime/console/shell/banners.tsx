@@ -1,4 +1,4 @@
-// Says on every page when its content is not the cluster's present, or the cluster cannot act.
+// The banner on every page that warns if the data may be outdated, or if the node has no quorum.
 
 import { AllDemoButtons } from "../actions/demo-buttons.tsx";
 import { confirmedEpochMs } from "../data/live.ts";

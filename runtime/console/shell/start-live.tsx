@@ -33,13 +33,13 @@ export async function startLive(root: HTMLElement): Promise<void> {
   });
 }
 
-/** The same viewer keeps the page, and with it an open form. */
+/** Reloads the page if the logged-in user has changed. The same user keeps the page, and with it an open form. */
 async function reloadForOtherViewer(): Promise<void> {
   const current = await request<SessionInfo>("session").catch(() => undefined);
   if (JSON.stringify(current) !== JSON.stringify(session.value)) location.reload();
 }
 
-/** Undefined if a login is needed. Retries for as long as the server gives no verdict. */
+/** Returns the session, or undefined if a login is needed. It retries after any other failure. */
 async function openSession(onFailure: (failure: ApiFailure) => void): Promise<SessionInfo | undefined> {
   const token = takeLinkToken();
   for (;;) {

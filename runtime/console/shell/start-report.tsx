@@ -1,4 +1,4 @@
-// Starts the console on the data that a report embeds.
+// Starts the console in a saved report: one HTML file that embeds the answers to the queries (runtime/web/report.ts).
 
 import { render } from "preact";
 import type { QueryParams, QueryResult } from "../../web/queries/table.ts";
@@ -27,6 +27,7 @@ export function startReport(root: HTMLElement, json: string): void {
   render(<Shell />, root);
 }
 
+/** Filters and pages the embedded events, in place of the server's query `events`. */
 function search({ olderEpochMs: _, ...history }: QueryResult<"events">, filter: QueryParams<"events">) {
   const { text = "", node, resource, severity, untilEpochMs = Number.POSITIVE_INFINITY } = filter;
   const found = history.events.filter(

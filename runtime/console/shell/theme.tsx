@@ -1,4 +1,4 @@
-// Switches between light and dark. Until it is used, the page follows the system.
+// Switches between the light and the dark theme. Until the user chooses, the page follows the system's setting.
 
 import { withStorage } from "../data/storage.ts";
 import { Icon } from "../ui/icon.tsx";

@@ -6,12 +6,12 @@ import { Badge } from "./status.tsx";
 
 const ICONS: Partial<Record<ResourceWord | NodeWord, IconName>> = { primary: "star", offline: "power" };
 
-/** `index` selects one of the resource's activities. */
+/** The name of a resource's state, such as "running". With `index`, that of the instance `activities[index]`. */
 export function resourceWord(states: States, id: string, index?: number): ResourceWord {
   return (index === undefined ? undefined : states.instances[id]?.[index]) ?? states.resources[id] ?? "unknown";
 }
 
-/** With `index`, the state of that activity of the resource. */
+/** The badge of a resource's state. With `index`, that of the instance `activities[index]`. */
 export function ResourceState({ states, id, index }: { states: States; id: string; index?: number }) {
   const word = resourceWord(states, id, index);
   return <StateBadge word={word} display={states.legend.resources[word]} />;

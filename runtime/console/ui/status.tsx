@@ -1,4 +1,5 @@
-// Shows a state: always with a shape and a word, never by colour alone.
+// Badges, callouts and the placeholders for empty, loading and failed content. A state is always shown with a shape and
+// a word, never by colour alone.
 
 import type { ComponentChildren } from "preact";
 import type { ApiFailure } from "../../web/contract.ts";

@@ -1,5 +1,6 @@
-// Keeps names whole in every view. A browser breaks a line after a hyphen and other signs, also in `web-ip` or
-// `--force`, and no style prevents only this. So each such word gets a box, which breaks only if it is wider than a line.
+// Prevents line breaks within names such as `web-ip` or `--force`, in every view. A browser breaks a line after a
+// hyphen and other punctuation, and no style prevents only that. So a hook in Preact wraps each such word in a box, a
+// <span> that breaks only if it is wider than a line.
 
 import { type ComponentChildren, Fragment, options } from "preact";
 

@@ -1,4 +1,4 @@
-// What every view is given.
+// The props that every view of the console gets.
 
 import type { Snapshot } from "../../web/contract.ts";
 import type { Route } from "../data/route.ts";

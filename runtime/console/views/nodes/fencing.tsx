@@ -14,7 +14,9 @@ const PAGE = 8;
 const TONES = { pending: "busy", done: "good", failed: "bad" } as const;
 
 function devicesIn(resources: readonly ResourceStatus[]): ResourceStatus[] {
-  return resources.flatMap((one) => (one.agent?.startsWith(DEVICE_CLASS) ? [one] : devicesIn(one.members)));
+  return resources.flatMap((resource) =>
+    resource.agent?.startsWith(DEVICE_CLASS) ? [resource] : devicesIn(resource.members),
+  );
 }
 
 export function FenceDevices({ snapshot, levels }: { snapshot: Snapshot; levels: Topology["levels"] | undefined }) {
@@ -73,7 +75,7 @@ function Levels({ levels }: { levels: Topology["levels"] }) {
 }
 
 interface Attempts {
-  /** The latest. */
+  /** The latest of the attempts. */
   readonly record: FencingRecord;
   count: number;
 }

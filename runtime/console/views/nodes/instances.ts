@@ -12,12 +12,17 @@ export interface Instance {
   /** The outermost group or clone. */
   readonly parent: string | undefined;
   readonly activity: Activity | undefined;
+  /** The position of `activity` among the resource's activities. */
   readonly index: number;
+  /** The name of its state, such as "running". */
   readonly word: ResourceWord;
   readonly isFine: boolean;
 }
 
-/** By node name; `undefined` has the primitives that are active nowhere. Those that need attention come first. */
+/**
+ * The instances by the name of their node. The key `undefined` has the primitives that are active nowhere. In each
+ * list, the instances that need attention come first.
+ */
 export function instancesByNode({ status, states }: Snapshot): ReadonlyMap<string | undefined, readonly Instance[]> {
   const byNode = new Map<string | undefined, Instance[]>();
   const visit = (resource: ResourceStatus, parent: string | undefined): void => {

@@ -1,4 +1,4 @@
-// The matrix of who hears whom on each link.
+// The card "Links": for each network link, which node receives packets from which other node.
 
 import { useEffect } from "preact/hooks";
 import type { Link, Links, Listener } from "../../../client/diagnostics/links.ts";
@@ -10,7 +10,10 @@ import { Icon } from "../../ui/icon.tsx";
 import { Card, Scroller, Table } from "../../ui/layout.tsx";
 import { Badge, Empty, Loaded, Paragraphs } from "../../ui/status.tsx";
 
-/** No push announces that a link between two other nodes is lost. One poll costs a small message to each member. */
+/**
+ * The card polls, because the feed does not report a lost link between two other nodes. A poll costs a small message to
+ * each member.
+ */
 const POLL_MS = 3_000;
 const MAX_SPACIOUS_NODES = 4;
 const FAULTS_PAGE = 5;
@@ -69,6 +72,7 @@ function Unmeasured({ links: { transport, command, nodes } }: { links: Links }) 
   );
 }
 
+/** The table on a node's page: the links between that node and each peer, in both directions. */
 function BothWays({ own, nodes }: { own: Listener; nodes: readonly Listener[] }) {
   const cell = (listener: Listener, peer: Listener) =>
     listener.state === "answered" ? (

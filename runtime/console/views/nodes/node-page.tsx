@@ -22,7 +22,7 @@ const KINDS = { member: "Member", remote: "Remote node", guest: "Guest node", pi
 
 export function NodePage({ name, snapshot }: { name: string; snapshot: Snapshot }) {
   const { status, states, problems } = snapshot;
-  const node = status.nodes.find((one) => one.name === name);
+  const node = status.nodes.find((candidate) => candidate.name === name);
   if (node === undefined) {
     return (
       <Page title={name} parent={PARENT}>

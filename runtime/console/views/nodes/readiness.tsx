@@ -1,4 +1,5 @@
-// The fencing readiness board. It reads real devices: when it opens, and on request.
+// The card "Fencing readiness": whether each node could be fenced. The check reads the real fence devices, so it runs
+// only when the card opens, and on request.
 
 import { useMemo } from "preact/hooks";
 import type { NodeReadiness, ReadingGroup } from "../../../advice/forecast/fencing-readiness.ts";
@@ -19,6 +20,7 @@ export function ReadinessCard({ snapshot }: { snapshot: Snapshot }) {
   const board = useQuery("fencingReadiness", {});
   const { data, failure } = board;
   const version = membershipVersion(snapshot);
+  // The memo keeps the version that was current when the result arrived.
   const isOutdated = useMemo(() => version, [data]) !== version;
 
   return (

@@ -17,7 +17,7 @@ import { ReadinessCard } from "./readiness.tsx";
 import { membershipVersion, type Topology } from "./topology.ts";
 import "./nodes.css";
 
-/** Up to this, the table of nodes is about as high as the quorum beside it. */
+/** With up to this many nodes, their table is about as high as the quorum card beside it. */
 const MAX_EVEN_NODES = 5;
 
 export function NodesView({ route, snapshot }: ViewProps) {
@@ -26,7 +26,7 @@ export function NodesView({ route, snapshot }: ViewProps) {
 
 function AllNodes({ snapshot }: { snapshot: Snapshot }) {
   const { status } = snapshot;
-  // It reads the whole CIB, so a failover must not repeat it.
+  // This query reads the whole CIB, so its version leaves out the states of the nodes, which change in a failover.
   const topology = useQuery("topology", {}, `${configurationVersion.value} ${status.quorum.expectedVotes}`);
   return (
     <Page title="Nodes and fencing" actions={<CreateFenceDeviceButton />}>
@@ -64,7 +64,7 @@ function NodeTable({ snapshot, topology }: { snapshot: Snapshot; topology: Topol
             </td>
             <td class="number">{running}</td>
             <td class="number">
-              {connection === undefined ? topology?.votes.find((one) => one.name === name)?.votes : "none"}
+              {connection === undefined ? topology?.votes.find((voter) => voter.name === name)?.votes : "none"}
             </td>
             <td class="muted">{version ?? "unknown"}</td>
           </tr>

@@ -13,7 +13,7 @@ import { Failure } from "../../ui/status.tsx";
 
 const MAX_EVENTS = 9;
 const MAX_PENDING = 4;
-/** Every member searches its history for each load. */
+/** The interval of reloads while the cluster is busy. Each load makes every member search its history. */
 const BUSY_RELOAD_MS = 2_000;
 const SAME_EVENT_MS = 2_000;
 const TONES = { info: "neutral", warning: "warn", error: "bad" } as const;
@@ -66,10 +66,10 @@ function Transition({ transition: { number, actions, confirmed, reason } }: { tr
 }
 
 function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
-  // The events of other nodes are not pushed, but come with a change of the status.
+  // The feed does not push the events of other nodes, so reload when the status changes.
   const version = isClusterBusy.value ? Math.floor(epochMs / BUSY_RELOAD_MS) : epochMs;
   const { data = [], failure, loading } = useQuery("recentEvents", {}, `${localNode} ${version}`);
-  // The query's copy of an event wins: only it quotes a service's output to an administrator.
+  // Prefer the queried copy of an event to the pushed copy, which never quotes a service's output to an administrator.
   const isQueried = ({ epochMs, code }: StatusEvent) =>
     data.some((event) => event.epochMs === epochMs && event.code === code);
   const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter((event) => !isQueried(event))]);
@@ -94,8 +94,8 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
 }
 
 /**
- * Newest first, by key. Each node has its own record of some events, with its own
- * time.
+ * The latest events, newest first, each with a key for rendering. Several nodes record some events at slightly
+ * different times, so events with the same text within `SAME_EVENT_MS` are shown once.
  */
 function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {
   const kept: StatusEvent[] = [];

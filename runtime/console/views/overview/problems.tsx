@@ -18,7 +18,7 @@ const MAX_CAUSES = 4;
 /** Resources are stopped for a moment in every failover. The scheduler is asked only once the cluster is quiet. */
 const QUIET_MS = 1_500;
 
-/** `omitted` counts those that the server did not send. */
+/** `omitted` is the number of further problems that the server did not send. */
 export function Problems({ problems, omitted = 0 }: { problems: readonly Problem[]; omitted?: number }) {
   const [shown, more] = usePaged(problems, PAGE);
   if (problems.length === 0) return null;
@@ -82,6 +82,7 @@ function ProblemItem({ problem }: { problem: Problem }) {
   );
 }
 
+/** Shows why a resource is stopped, once the CIB has not changed for `QUIET_MS`. */
 function WhenQuiet({ resource }: { resource: string }) {
   const version = cibVersion.value;
   const isBusy = isClusterBusy.value;

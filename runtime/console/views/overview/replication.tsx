@@ -17,8 +17,8 @@ export function ReplicationCard({ snapshot: { replication, states } }: { snapsho
   return (
     <Card title="Replication" flush>
       <ul class="list">
-        {shown.map((one) => (
-          <Replicated key={one.resource} replication={one} states={states} />
+        {shown.map((entry) => (
+          <Replicated key={entry.resource} replication={entry} states={states} />
         ))}
       </ul>
       {more}

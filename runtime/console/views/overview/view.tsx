@@ -25,13 +25,14 @@ import "./overview.css";
 export function OverviewView({ snapshot }: ViewProps) {
   const { status, health } = snapshot;
   const isNew = status.resources.every(({ agent }) => agent?.startsWith("stonith:"));
-  // The first step of a new cluster says the same.
+  // In a new cluster, "Get started" already asks for a fence device.
   const shown = snapshot.problems.filter(({ code }) => !isNew || code !== "no-fence-device");
   const problems = <Problems problems={shown} omitted={health.problems - snapshot.problems.length} />;
 
-  // A few cards stay in place while problems come and go. Many would push the problems off the screen.
+  // Problems normally go below the node cards, so that the cards do not move as problems come and go. With many nodes
+  // or on a narrow screen, they would be out of sight there.
   const hasProblemsFirst = isDense(status) || isNarrow.value;
-  // Balances the two columns.
+  // If the left column is crowded, the replication card moves to the right column.
   const isCrowded = (hasProblemsFirst ? 0 : shown.length) + status.leftBehind.length > 1;
   const replication = <ReplicationCard snapshot={snapshot} />;
 

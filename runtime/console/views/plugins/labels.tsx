@@ -33,13 +33,13 @@ const PROBLEMS = {
 
 const PROCESSES = { running: "good", starting: "busy", refused: "bad" } as const;
 
-/** A drop-in may have the kind and name of the plugin that it updates. */
+/** The link to a plugin's page. It marks a drop-in, which may have the kind and name of the plugin that it updates. */
 export function pluginHref({ name, kind, origin }: InventoryPlugin): string {
   return href("plugins", name, origin === "drop-in" ? { kind, origin } : { kind });
 }
 
 export function processOf(plugin: InventoryPlugin, status: PluginsStatus | undefined) {
-  return plugin.origin === "drop-in" ? undefined : status?.used.find((one) => one.plugin === plugin.reference);
+  return plugin.origin === "drop-in" ? undefined : status?.used.find((used) => used.plugin === plugin.reference);
 }
 
 export function PluginState({ plugin, status }: { plugin: InventoryPlugin; status: PluginsStatus | undefined }) {
@@ -59,7 +59,10 @@ export function Isolation({ plugin: { trust, state } }: { plugin: InventoryPlugi
   );
 }
 
-/** `agent`: a search that finds all of them. Without it, they are alerts, which have no page. */
+/**
+ * The resources that use a plugin or an agent. `agent` is the search that lists all of them. Without it, the ids are
+ * those of alerts, which have no page to link to.
+ */
 export function Users({ ids, agent, limit }: { ids: readonly string[]; agent: string | undefined; limit: number }) {
   if (ids.length === 0) return <span class="muted">–</span>;
   if (agent === undefined) return <>{ids.join(", ")}</>;

@@ -43,10 +43,11 @@ interface Props {
 }
 
 export function PluginPage({ name, search, inventory, status }: Props) {
-  const named = inventory.data?.plugins.filter((one) => one.name === name || one.reference === name) ?? [];
+  const named =
+    inventory.data?.plugins.filter((candidate) => candidate.name === name || candidate.reference === name) ?? [];
   const ofKind = named.filter(({ kind }) => kind === (search.get("kind") ?? kind));
   const plugin = ofKind.find(({ origin }) => origin === search.get("origin")) ?? ofKind[0];
-  const namesakes = named.filter((one) => one !== plugin);
+  const namesakes = named.filter((candidate) => candidate !== plugin);
 
   return (
     <Page

@@ -1,4 +1,5 @@
-// The live trace of a plugin's calls on the followed node. The node records only while a page polls.
+// The live trace of a plugin's calls, on the node that the console is connected to. The node records only while a page
+// polls.
 
 import { useState } from "preact/hooks";
 import type { ApiFailure } from "../../../web/contract.ts";
@@ -11,7 +12,9 @@ import { Card } from "../../ui/layout.tsx";
 import { Badge, Empty, Failure } from "../../ui/status.tsx";
 
 const KEPT_CALLS = 100;
-/** A plugin with many resources always has new calls. */
+/**
+ * The pause between polls. A plugin with many resources always has new calls, so the page would otherwise poll nonstop.
+ */
 const POLL_PAUSE_MS = 500;
 const RETRY_MS = 2_000;
 
@@ -91,6 +94,7 @@ export function Trace({ kind, name, node }: { kind: string; name: string; node: 
 
 function Call({ received: { node, epochMs, call } }: { received: Received }) {
   const { subject, verb, tookMs, outcome, reason, good, deeds, more, log = [] } = call;
+  // `deeds` are the plugin's uses of capabilities, such as commands. Each log line is shown where it came between them.
   const logged = (count: number) =>
     log
       .filter(({ afterDeeds }) => afterDeeds === count)

@@ -1,4 +1,4 @@
-// The view "Plugins": those of the followed node, or one of them.
+// The view "Plugins": the plugins of the node that the console is connected to, or the page of one plugin.
 
 import type { Inventory, InventoryPlugin } from "../../../client/plugins/inventory.ts";
 import type { PluginsStatus } from "../../../model/status/schema.ts";
@@ -52,16 +52,18 @@ function Sandbox({ status: { confinement, held, fullTrust = [] } }: { status: Pl
 function Lists({ inventory, status, filters }: { inventory: Inventory; status: Status; filters: URLSearchParams }) {
   const search = filters.get("q") ?? "";
   const kind = filters.get("kind") ?? "";
-  const found = inventory.plugins.filter((one) => matchesSearch(search, [one.name, one.summary, one.reference]));
+  const found = inventory.plugins.filter((plugin) =>
+    matchesSearch(search, [plugin.name, plugin.summary, plugin.reference]),
+  );
   const ofKind = (value: string): InventoryPlugin[] =>
-    value === "" ? Object.keys(KINDS).flatMap(ofKind) : found.filter((one) => one.kind === value);
+    value === "" ? Object.keys(KINDS).flatMap(ofKind) : found.filter((plugin) => plugin.kind === value);
   const choices = Object.entries({ "": "All", ...KINDS })
     .map(([value, label]) => ({ value, label, count: ofKind(value).length }))
     .filter(({ value, count }) => count > 0 || value === kind || value === "");
 
-  const sections = Map.groupBy(ofKind(kind), (one) => {
-    if (one.origin === "drop-in") return "Drop-ins";
-    return one.users.length > 0 || processOf(one, status) !== undefined ? "In use" : "Installed";
+  const sections = Map.groupBy(ofKind(kind), (plugin) => {
+    if (plugin.origin === "drop-in") return "Drop-ins";
+    return plugin.users.length > 0 || processOf(plugin, status) !== undefined ? "In use" : "Installed";
   });
   const others = inventory.otherAgents.filter(({ agent }) => kind === "" && matchesSearch(search, [agent]));
   const section = (title: "Drop-ins" | "In use" | "Installed") => (

@@ -20,7 +20,7 @@ export function Failures({ resource, status }: Props) {
   const failed = status.failedOperations.filter(concerning(resource));
   const counts = status.failures.filter(concerning(resource));
   const operations = failed.toSorted((a, b) => (b.epochSeconds ?? 0) - (a.epochSeconds ?? 0));
-  const places = Map.groupBy([...operations, ...counts], (one) => `${one.resource} ${one.node}`);
+  const places = Map.groupBy([...operations, ...counts], (failure) => `${failure.resource} ${failure.node}`);
   const [shown, more] = usePaged([...places], 5);
   if (shown.length === 0) return null;
 
@@ -34,8 +34,12 @@ export function Failures({ resource, status }: Props) {
               <strong>
                 {all[0]?.resource} on <NodeLink name={all[0]?.node ?? ""} />
               </strong>
-              {all.map((one, index) =>
-                "count" in one ? <p key={index}>{countText(one)}</p> : <Failed key={index} operation={one} />,
+              {all.map((failure, index) =>
+                "count" in failure ? (
+                  <p key={index}>{countText(failure)}</p>
+                ) : (
+                  <Failed key={index} operation={failure} />
+                ),
               )}
             </div>
           </li>

@@ -1,5 +1,5 @@
-// Lays a small directed graph out in columns, from left to right. A link that spans columns gets a lane in each, so
-// that it crosses no box.
+// Lays a small directed graph out in columns, from left to right. A link that spans several columns gets a lane, a thin
+// empty row, in each column between its ends, so that it crosses no box.
 
 export const BOX_WIDTH = 228;
 export const COLUMN_GAP = 130;
@@ -27,11 +27,13 @@ export interface Layout<Of extends Link> {
   /** The top left corner of each box. */
   readonly corners: ReadonlyMap<string, Point>;
   /**
-   * `lanes`: the left end of each, from left to right. `reversed`: it points to the left, because it closes a cycle.
+   * The route of each link. `lanes` has the left end of each of its lanes, from left to right. A `reversed` link points
+   * to the left, because it closes a cycle.
    */
   readonly routes: readonly { readonly link: Of; readonly reversed: boolean; readonly lanes: readonly Point[] }[];
 }
 
+/** A box or a lane, with the slots that it is linked to on each side. */
 interface Slot {
   readonly height: number;
   readonly left: Slot[];
@@ -59,7 +61,8 @@ export function layOut<Of extends Link>(boxes: readonly Box[], links: readonly O
   const all = [...slots.values()];
   assignColumns(all);
 
-  for (const one of all) one.left.length = one.right.length = 0;
+  // Link the slots again, this time through the lanes.
+  for (const box of all) box.left.length = box.right.length = 0;
   const routed = directed.map(({ link, reversed, left, right }) => {
     const lanes = Array.from({ length: right.column - left.column - 1 }, (_, at) =>
       slot(LANE_HEIGHT, left.column + 1 + at),
@@ -73,7 +76,7 @@ export function layOut<Of extends Link>(boxes: readonly Box[], links: readonly O
   return {
     width: columns * (BOX_WIDTH + COLUMN_GAP) - COLUMN_GAP,
     height,
-    corners: new Map([...slots].map(([id, one]) => [id, pointOf(one)])),
+    corners: new Map([...slots].map(([id, box]) => [id, pointOf(box)])),
     routes: routed.map((route) => ({ ...route, lanes: route.lanes.map(pointOf) })),
   };
 }
@@ -86,15 +89,17 @@ function join(left: Slot, right: Slot): Slot {
 
 function reaches(from: Slot, to: Slot): boolean {
   const found = new Set([from]);
-  for (const one of found) for (const next of one.right) found.add(next);
+  for (const reached of found) for (const next of reached.right) found.add(next);
   return found.has(to);
 }
 
-/** By the longest path. Then each box moves as near as it can to the boxes on its right. */
+/**
+ * Puts each box in the column of its longest path from the left, then moves it right, up to the boxes that it links to.
+ */
 function assignColumns(slots: readonly Slot[]): void {
-  for (const _ of slots) for (const one of slots) one.column = Math.max(0, ...one.left.map(({ column }) => column + 1));
-  for (const one of slots.toSorted((a, b) => b.column - a.column))
-    if (one.right.length > 0) one.column = Math.min(...one.right.map(({ column }) => column)) - 1;
+  for (const _ of slots) for (const box of slots) box.column = Math.max(0, ...box.left.map(({ column }) => column + 1));
+  for (const box of slots.toSorted((a, b) => b.column - a.column))
+    if (box.right.length > 0) box.column = Math.min(...box.right.map(({ column }) => column)) - 1;
 }
 
 /**
@@ -103,15 +108,17 @@ function assignColumns(slots: readonly Slot[]): void {
 function assignRows(slots: readonly Slot[], count: number): number {
   const columns = Array.from({ length: count }, (_, at) => slots.filter(({ column }) => column === at));
   const heightOf = (column: readonly Slot[]): number =>
-    column.reduce((sum, one) => sum + one.height + ROW_GAP, -ROW_GAP);
+    column.reduce((sum, item) => sum + item.height + ROW_GAP, -ROW_GAP);
   const height = Math.max(0, ...columns.map(heightOf));
   const pull = ({ left }: Slot): number =>
-    left.length === 0 ? height : left.reduce((sum, one) => sum + one.y + one.height / 2, 0) / left.length;
+    left.length === 0
+      ? height
+      : left.reduce((sum, neighbour) => sum + neighbour.y + neighbour.height / 2, 0) / left.length;
   for (const column of columns) {
     let y = Math.round((height - heightOf(column)) / 2);
-    for (const one of column.sort((a, b) => pull(a) - pull(b))) {
-      one.y = y;
-      y += one.height + ROW_GAP;
+    for (const item of column.sort((a, b) => pull(a) - pull(b))) {
+      item.y = y;
+      y += item.height + ROW_GAP;
     }
   }
   return height;

@@ -42,9 +42,10 @@ export function Dependencies({ id, graph, rows, states }: Props) {
   const sizes = boxes.map((box) => `${box.id} ${box.height}`).join();
   const layout = useMemo(() => layOut(boxes, arrowsOf(graph, rows)), [graph, sizes]);
 
-  const own = useRef<HTMLDivElement>(null);
+  const graphElement = useRef<HTMLDivElement>(null);
+  // Scroll the first resource's box to the centre.
   useEffect(() => {
-    const scroller = own.current?.closest(".scroller");
+    const scroller = graphElement.current?.closest(".scroller");
     const x = layout.corners.get(graph.resources[0] ?? "")?.x ?? 0;
     scroller?.scrollTo({ left: x + BOX_WIDTH / 2 - scroller.clientWidth / 2 });
   }, [layout.width]);
@@ -53,7 +54,7 @@ export function Dependencies({ id, graph, rows, states }: Props) {
   return (
     <Card title="Dependencies" flush>
       <Scroller label="Graph of the dependencies">
-        <div ref={own} class="graph" style={pixels({ width: layout.width, height: layout.height })}>
+        <div ref={graphElement} class="graph" style={pixels({ width: layout.width, height: layout.height })}>
           <Arrows layout={layout} boxes={boxes} />
           {boxes.map((box) => (
             <Box key={box.id} box={box} corner={layout.corners.get(box.id)} current={id} states={states} />
@@ -72,7 +73,10 @@ function pixels(lengths: Readonly<Record<string, number>>): Record<string, strin
   return Object.fromEntries(Object.entries(lengths).map(([name, length]) => [name, `${length}px`]));
 }
 
-/** A long group shows the members that have arrows, and its first ones. */
+/**
+ * The box of a top-level resource. A long group shows the members that have arrows (`named`), and then its first
+ * members.
+ */
 function boxOf(row: TreeRow | undefined, named: ReadonlySet<string>): ResourceBox[] {
   if (row === undefined) return [];
   const all = treeRows(row.resource.members);
@@ -84,12 +88,16 @@ function boxOf(row: TreeRow | undefined, named: ReadonlySet<string>): ResourceBo
   return [{ id: row.resource.id, height, row, members, omitted }];
 }
 
-/** Orderings first: where they disagree with colocations, they decide what is on the left. */
+/**
+ * One arrow for each pair of resources. Orderings come first, so they decide what is on the left if colocations
+ * disagree.
+ */
 function arrowsOf({ dependencies }: DependencyGraph, rows: Props["rows"]): Arrow[] {
   const boxId = (id: string): string => rows.get(id)?.parents[0]?.id ?? id;
   const sorted = dependencies.toSorted((a, b) => Number(b.kind === "order") - Number(a.kind === "order"));
-  return [...Map.groupBy(sorted, (one) => `${one.primary} ${one.dependent}`).values()].flatMap(([first, ...rest]) =>
-    first ? { from: boxId(first.primary), to: boxId(first.dependent), dependencies: [first, ...rest] as const } : [],
+  return [...Map.groupBy(sorted, (dependency) => `${dependency.primary} ${dependency.dependent}`).values()].flatMap(
+    ([first, ...rest]) =>
+      first ? { from: boxId(first.primary), to: boxId(first.dependent), dependencies: [first, ...rest] as const } : [],
   );
 }
 
@@ -107,7 +115,7 @@ function Arrows({ layout, boxes }: { layout: Layout<Arrow>; boxes: readonly Reso
     const dependent = anchor(to, dependencies[0].dependent);
     // A reversed arrow is offset, because another may join the same two points.
     const [left, right] = reversed ? [dependent, primary].map(({ x, y }) => ({ x, y: y + 10 })) : [primary, dependent];
-    const [start = primary, next = dependent, ...rest] = [left, ...lanes, right].flatMap((one) => one ?? []);
+    const [start = primary, next = dependent, ...rest] = [left, ...lanes, right].flatMap((point) => point ?? []);
     const texts = [...new Set(dependencies.map(({ label }) => label))].map((text, at, all) => {
       const y = (start.y + next.y) / 2 + (at - all.length / 2) * LABEL_HEIGHT + (all.length === 1 ? 2 : 10);
       return { text, ...freePlace(labels, { x: next.x - COLUMN_GAP / 2, y }) };
@@ -155,7 +163,7 @@ function freePlace(taken: Point[], wanted: Point): Point {
   return wanted;
 }
 
-/** Each point is the left end of a box or a lane. */
+/** The SVG path of an arrow. Each point is the left end of a box or a lane. */
 function pathThrough(start: Point, points: readonly Point[]): string {
   const curves = points.map(({ x, y }, at) => {
     const middle = x - COLUMN_GAP / 2;

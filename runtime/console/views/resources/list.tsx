@@ -16,20 +16,24 @@ import type { ViewProps } from "../view.ts";
 import { filterRows, kindOf, nodesOf, primariesOf, type TreeRow, treeRows, withoutInstance } from "./tree.ts";
 
 const PAGE_ROWS = 60;
-/** A value of the state filter beside the states: a resource that has recovered is running. */
+/**
+ * An extra value of the state filter. It also finds a resource that has failed and recovered, whose state is "running".
+ */
 const WITH_FAILURES = "failures";
 
 export function ResourceList({ route, snapshot }: ViewProps) {
   const { status, states } = snapshot;
   const [search = "", state = "", node = ""] = ["q", "state", "node"].map((name) => route.search.get(name) ?? "");
   const all = useMemo(() => treeRows(status.resources), [status.resources]);
-  const failing = new Set([...status.failures, ...status.failedOperations].map((one) => withoutInstance(one.resource)));
+  const failing = new Set(
+    [...status.failures, ...status.failedOperations].map((failure) => withoutInstance(failure.resource)),
+  );
 
   const found = all.filter(
     ({ resource, parents }) =>
       resource.members.length === 0 &&
       (node === "" || nodesOf(resource).includes(node)) &&
-      matchesSearch(search, [...[resource, ...parents].flatMap((one) => [one.id, kindOf(one)]), resource.agent]),
+      matchesSearch(search, [...[resource, ...parents].flatMap((part) => [part.id, kindOf(part)]), resource.agent]),
   );
   const having = (value: string): TreeRow[] =>
     found.filter(({ resource: { id } }) =>
@@ -99,7 +103,7 @@ function Nothing({ isFiltered }: { isFiltered: boolean }) {
 function Tree(props: { rows: readonly TreeRow[]; failing: ReadonlySet<string>; snapshot: Snapshot }) {
   const [collapsed, setCollapsed] = useState<readonly string[]>([]);
   const toggle = (id: string) =>
-    setCollapsed(collapsed.includes(id) ? collapsed.filter((one) => one !== id) : [...collapsed, id]);
+    setCollapsed(collapsed.includes(id) ? collapsed.filter((other) => other !== id) : [...collapsed, id]);
   const visible = props.rows.filter(({ parents }) => parents.every(({ id }) => !collapsed.includes(id)));
   const [rows, more] = usePaged(visible, PAGE_ROWS);
 

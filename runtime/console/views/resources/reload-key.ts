@@ -1,5 +1,5 @@
-// Decides when a resource's page reads the CIB again. That costs the node, so the status updates of other resources do
-// not count.
+// The keys whose change makes a resource's page reload its details. Each load makes the node read the CIB, so the keys
+// ignore the status of other resources.
 
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { treeRows, withoutInstance } from "./tree.ts";
@@ -10,7 +10,10 @@ export function concerning(resource: ResourceStatus): (failure: { readonly resou
   return (failure) => ids.has(failure.resource) || ids.has(withoutInstance(failure.resource));
 }
 
-/** Leaves out what changes with each monitor, and operations that are still pending. */
+/**
+ * Changes with the configuration, and with the resource's state and failures. It ignores what changes with each
+ * monitor, and operations that are still pending.
+ */
 export function resourceKey(status: ClusterStatus, resource: ResourceStatus): string {
   const activities = treeRows([resource]).map(({ resource: { activities, unprobedOn } }) => [
     unprobedOn === undefined,
@@ -22,7 +25,10 @@ export function resourceKey(status: ClusterStatus, resource: ResourceStatus): st
   return JSON.stringify([adminEpoch, epoch, activities, status.failures.filter(concerning(resource))]);
 }
 
-/** The reasons also name other nodes. Undefined during a failover, so that they are read once, after it. */
+/**
+ * Changes with quorum and the states of the nodes, on which the reasons for a placement depend too. It is undefined
+ * during a failover; the page then keeps the previous key, and reloads once afterwards.
+ */
 export function settledNodesKey({ transition, nodes, quorum }: ClusterStatus): string | undefined {
   if (transition !== undefined || nodes.some(({ state }) => state === "unclean")) return undefined;
   return JSON.stringify([quorum.quorate, nodes.map(({ state }) => state)]);

@@ -8,11 +8,11 @@ import { Badge } from "../../ui/status.tsx";
 
 export function SettingsCards({ id, settings }: { id: string; settings: readonly Settings[] }) {
   const cards = (title: string, part: "parameters" | "meta" | "utilization") =>
-    settings.map((one) => (
+    settings.map((owner) => (
       <SettingsCard
-        key={one.resource}
-        title={one.resource === id ? title : `${title} of ${one.resource}`}
-        settings={one[part]}
+        key={owner.resource}
+        title={owner.resource === id ? title : `${title} of ${owner.resource}`}
+        settings={owner[part]}
       />
     ));
   return (

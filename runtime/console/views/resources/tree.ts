@@ -8,7 +8,7 @@ export interface TreeRow {
   readonly parents: readonly ResourceStatus[];
 }
 
-/** In document order. */
+/** One row for each resource at any depth, each before its members. */
 export function treeRows(resources: readonly ResourceStatus[], parents: readonly ResourceStatus[] = []): TreeRow[] {
   return resources.flatMap((resource) => [
     { resource, parents },
@@ -16,14 +16,14 @@ export function treeRows(resources: readonly ResourceStatus[], parents: readonly
   ]);
 }
 
-/** Keeps the rows that match, and the rows around them, so that none loses its context. */
+/** Keeps the rows that match, and the rows of their groups and clones. */
 export function filterRows(rows: readonly TreeRow[], matches: (row: TreeRow) => boolean): TreeRow[] {
   const kept = new Set<ResourceStatus>();
-  for (const row of rows) if (matches(row)) for (const one of [row.resource, ...row.parents]) kept.add(one);
+  for (const row of rows) if (matches(row)) for (const part of [row.resource, ...row.parents]) kept.add(part);
   return rows.filter(({ resource }) => kept.has(resource));
 }
 
-/** Where any part of it is active or has failed. */
+/** The nodes on which the resource or any of its members is active or has failed. */
 export function nodesOf({ activities, members }: ResourceStatus): string[] {
   return [...new Set([...activities.map(({ node }) => node), ...members.flatMap(nodesOf)])];
 }

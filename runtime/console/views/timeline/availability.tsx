@@ -16,7 +16,7 @@ const AVAILABILITY_DAYS: AvailabilityDays = [1, 7, 30, 365];
 const DEFAULT_DAYS = 30;
 
 export function Availability({ search }: { search: URLSearchParams }) {
-  const days = AVAILABILITY_DAYS.find((one) => `${one}` === search.get("days")) ?? DEFAULT_DAYS;
+  const days = AVAILABILITY_DAYS.find((period) => `${period}` === search.get("days")) ?? DEFAULT_DAYS;
   const report = useQuery("availability", { days }, useHistoryVersion());
 
   const aside = (

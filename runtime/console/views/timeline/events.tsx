@@ -83,7 +83,7 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
   const select = (name: keyof Filter, label: string, all: string, options: readonly Choice[]) => {
     const value = filter[name] ?? "";
     // A link may name a resource that no longer exists.
-    const isListed = value === "" || options.some(([one]) => one === value);
+    const isListed = value === "" || options.some(([option]) => option === value);
     return (
       <select aria-label={label} value={value} onChange={(event) => setFilters({ [name]: event.currentTarget.value })}>
         <option value="">{all}</option>

@@ -66,7 +66,7 @@ export function IncidentView({ id: wanted }: { id: string }) {
 }
 
 function Figures({ incident: { downtime, downtimeText, resources, steps, outcome } }: { incident: ShownIncident }) {
-  const recovered = resources.filter((one) => one.outcome === "recovered").length;
+  const recovered = resources.filter((resource) => resource.outcome === "recovered").length;
   const longestStep = steps.find(({ isLongest }) => isLongest);
   const isUnknown = downtime.kind === "unknown";
   const unknownHint = outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history";

@@ -6,7 +6,7 @@ import { Time } from "../../ui/format.tsx";
 import { Callout } from "../../ui/status.tsx";
 import { useHistoryVersion } from "./refresh.ts";
 
-/** The timeline has all. */
+/** Further open incidents are listed only in the timeline. */
 const MAX_SHOWN = 3;
 
 export function OpenIncidents() {

@@ -1,13 +1,15 @@
-// Decides when the history is read again. Nodes push only their own events, and each read makes all of them search
-// their files.
+// Decides when the timeline reloads the event history. It must poll, because the feed has only the events of one node.
+// It polls sparingly, because each read makes all nodes search their files.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { cibVersion, freshness, liveEvents } from "../../data/state.ts";
 
 const TICK_MS = 1_000;
-/** The reasons of a plan are recorded a second after it, without a change of the CIB. */
+/**
+ * How many ticks reload after a change. The reasons of a plan are recorded a second later, without a change of the CIB.
+ */
 const READS_AFTER_CHANGE = 3;
-/** For events that change nothing, and for the duration of an open incident. */
+/** The interval of reloads in an idle cluster, for events that change nothing, and for an open incident's duration. */
 const IDLE_TICKS = 15;
 
 /** A version for `useQuery`: it changes every second while the cluster does, and rarely otherwise. */

@@ -9,7 +9,7 @@ import { Icon } from "../../ui/icon.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Empty } from "../../ui/status.tsx";
 
-/** More steps of one kind are folded into one row. */
+/** If an incident has more steps of one kind than this, they are folded into one row. */
 const MAX_UNFOLDED = 8;
 const MAX_TICKS = 5;
 /** Faults that are closer than this part of the axis share a mark. */
@@ -98,7 +98,7 @@ function Legend({ phases }: { phases: readonly Phase[] }) {
   );
 }
 
-/** Numbered as in the list of faults. */
+/** The marks of the faults on the time axis, numbered as in the list of faults. */
 function marksOf({ faults }: Incident, { startEpochMs, lengthMs }: Axis) {
   const marks: { afterMs: number; first: number; last: number }[] = [];
   for (const [index, { epochMs }] of faults.entries()) {
@@ -170,8 +170,8 @@ function StepRow({ step, axis, nested = false }: { step: Step; axis: Axis; neste
 }
 
 /**
- * While it is folded, it still shows the steps that explain the incident: the slowest, and the first that did not
- * succeed.
+ * All steps of one kind as a row that can be expanded. While it is folded, it still shows the steps that explain the
+ * incident: the slowest, and the first three that did not succeed.
  */
 function FoldedRows({
   phase: { kind, name, durationMs, periods },

@@ -14,7 +14,7 @@ const MIN_FILTERED = 10;
 
 export interface EffectRow {
   readonly effect: Effect;
-  /** The lost node, in a list for several. */
+  /** The lost node. It is set if the list covers the losses of several nodes. */
   readonly node?: string;
 }
 

@@ -1,4 +1,4 @@
-// The tones and short words for the codes of a prediction.
+// The labels and badges of the view "What if", which predicts the effects of losing each node.
 
 import type { ComponentChildren } from "preact";
 import type { EffectKind, NodeLoss, Remark } from "../../../advice/forecast/types.ts";
@@ -52,12 +52,12 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: No
   const counting = effects.filter(({ isByDesign }) => !isByDesign);
   const outages = counting.filter(({ kind }) => KINDS[kind].tone === "bad").length;
   const recovered = counting.filter(({ kind }) => kind !== "reduced").length - outages;
-  const pinned = effects.length - counting.length;
+  const downByDesign = effects.length - counting.length;
   const isKept = quorum.code === "kept";
   const none = isSurvived ? "none interrupted" : "none could be recovered";
   const services = [
     ...(outages > 0 ? [`${thousands(outages)} down`] : []),
-    ...(pinned > 0 ? [`${thousands(pinned)} down by design`] : []),
+    ...(downByDesign > 0 ? [`${thousands(downByDesign)} down by design`] : []),
     ...(recovered > 0 ? [counted(recovered, "recovers", "recover")] : []),
   ];
 

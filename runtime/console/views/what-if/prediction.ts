@@ -1,5 +1,5 @@
-// Keeps the prediction while the user moves between the list and its nodes, and renews it once the cluster has been
-// calm for a while.
+// Holds the prediction of the view "What if". The prediction is kept while the user moves between the list and the
+// pages of nodes. After a change of the cluster, it is renewed once the cluster has been calm for a while.
 
 import { signal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
@@ -10,9 +10,12 @@ import { failureOf } from "../../data/http.ts";
 import { query } from "../../data/queries.ts";
 import { freshness } from "../../data/state.ts";
 
-/** Longer than the pauses between the steps of a failover. */
+/** How long the cluster must stay unchanged before a renewal. It is longer than the pauses within a failover. */
 const CALM_MS = 3_000;
-/** One slow prediction, as when a fence device hangs, must not hold back the next for long. */
+/**
+ * The longest pause before a renewal, so that a slow prediction, as when a fence device hangs, does not delay the next
+ * for long.
+ */
 const MAX_PAUSE_MS = 15_000;
 /** Fence devices break without a change of the status, so an older prediction is renewed when the view opens. */
 const MAX_AGE_MS = 300_000;
@@ -47,14 +50,16 @@ export function usePrediction(status: ClusterStatus): Prediction {
   const isCalm = freshness.value.state === "live" && (status.transition === undefined || isStuck(status));
   useEffect(() => {
     if (loading || !isCalm || requestBasis === basis) return;
-    // The server rests for as long as it has worked.
+    // Wait as long as the last prediction took, within the limits, so that predictions do not keep the server busy.
     const timer = setTimeout(() => void load(basis), Math.max(CALM_MS, Math.min(tookMs, MAX_PAUSE_MS)));
     return () => clearTimeout(timer);
   }, [basis, requestBasis, loading, isCalm]);
   return { ...current, isOutdated: report !== undefined && reportBasis !== basis, renew: () => void load(basis) };
 }
 
-/** The retries of a failing fence keep a transition open for as long as it fails. */
+/**
+ * Whether a lost node's fence keeps failing. Its retries keep the transition open, so waiting for calm would not end.
+ */
 function isStuck({ nodes, fencingHistory }: ClusterStatus): boolean {
   const lastFence = (node: string) =>
     fencingHistory.findLast(({ target, state }) => target === node && state !== "pending");
@@ -76,7 +81,8 @@ async function load(basis: string): Promise<void> {
 }
 
 /**
- * The status without what changes all the time: events, and the measurements that agents keep in attributes as JSON.
+ * A key of the state that a prediction depends on. It omits what changes all the time: events, and the measurements
+ * that agents keep in attributes as JSON. The results of preflight checks are JSON too, but do count.
  */
 function basisOf({ version, quorum, nodes, resources, failures }: ClusterStatus): string {
   const places = ({ activities, members }: ResourceStatus): unknown => [

@@ -18,7 +18,7 @@ import "./what-if.css";
 export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
   const prediction = usePrediction(snapshot.status);
   const { report, failure, isOutdated } = prediction;
-  const loss = report?.losses.find((one) => one.node === node);
+  const loss = report?.losses.find((candidate) => candidate.node === node);
   const subtitle = report && (
     <>
       Predicted at <Time epochMs={report.epochMs} /> by the cluster's own scheduler. Nothing is changed.
@@ -59,7 +59,7 @@ export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
 
 function Content({ report, node }: { report: WhatIfReport; node: string | undefined }) {
   if (node === undefined) return <Losses report={report} />;
-  const loss = report.losses.find((one) => one.node === node);
+  const loss = report.losses.find((candidate) => candidate.node === node);
   if (loss !== undefined) return <LossDetails report={report} loss={loss} />;
   const isOffline = report.offlineNodes.includes(node);
   return (
