@@ -1,4 +1,5 @@
-// The CIB stores of a tool that runs in a process: the running cluster, and a file.
+// The two implementations of `CibStore` (context.ts) for a tool that runs as a separate process: the running cluster,
+// and a file.
 
 import { existsSync, statSync } from "node:fs";
 import { queryCib, type Session } from "../client/session.ts";
@@ -14,7 +15,7 @@ import type { CibStore, ProcessContext, ToolContext } from "./context.ts";
 import { ToolError } from "./exit-codes.ts";
 import { indentedXml, warningPrinter } from "./output.ts";
 
-/** Changes go through the client library, with its checks and vetoes. */
+/** The CIB of the running cluster. Changes go through the client library, with its checks and the agents' vetoes. */
 export function liveStore(
   session: () => Promise<Session>,
   tool: string,
@@ -67,7 +68,9 @@ export function withEdits(cib: Element, edits: EditPlan["edits"]): Element {
 }
 
 /**
- * Raises the version as the cluster would, unless the change itself does. Returns what was written. @throws ToolError
+ * Writes a changed CIB to a file, and returns what was written. It raises the version as the cluster would, unless the
+ * change has raised it already.
+ * @throws ToolError
  */
 export function writeCibFile(files: ProcessContext, path: string, before: Element, after: Element): Element {
   if (path.endsWith(".bz2"))

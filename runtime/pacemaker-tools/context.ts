@@ -1,5 +1,6 @@
-// The environment of a tool. A process of its own provides all of it; the node provides what quick calls need
-// (api/cluster-tool.ts).
+// The interfaces through which an emulated Pacemaker tool reaches the cluster and its caller. A call runs either as a
+// separate process, which provides all of them (process-context.ts), or inside the node, which provides all but
+// `ProcessContext` (api/cluster-tool.ts).
 
 import type { Session } from "../client/session.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -10,7 +11,8 @@ import type { ApiResult, StatusReport } from "../protocol/control/schema.ts";
 export interface CibStore {
   readonly isLive: boolean;
   /**
-   * A live CIB also has the properties that Pacemaker writes itself (cib/presentation.ts). `edit` gets the stored one.
+   * Reads the CIB. For a running cluster, it adds the properties that Pacemaker's tools expect (cib/presentation.ts).
+   * The callback of `change` gets the stored CIB, without them.
    */
   read(): Promise<Element>;
   /**
@@ -64,9 +66,12 @@ export interface ToolContext {
   localNode(): Promise<LocalNode>;
   /** Only for a call that runs in the node. A process asks for the plugins through its session. */
   readonly listPlugins?: () => Promise<ApiResult<"plugin-list">>;
-  /** A permanent attribute, or without `node` a property, has the wanted value now. It may have had it before. */
+  /**
+   * Called after the write of a permanent node attribute, or without `node` of a cluster property. It is also called if
+   * the value was already the same.
+   */
   readonly onWritten?: (node: string | undefined, name: string) => void;
-  /** Only for a call that runs in a process: see `Placement`. */
+  /** Throws unless the call runs as a separate process: see `Placement` in tool.ts. */
   process(): ProcessContext;
 }
 

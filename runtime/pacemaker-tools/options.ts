@@ -9,8 +9,8 @@ export interface OptionSpec {
   /** The placeholder of the value in the help. Without it the option is a flag. */
   readonly value?: string;
   /**
-   * The value may be left out. It is then "". It is joined to its letter only with "joined": `-pq` is two options,
-   * `-m3` is one.
+   * The value may be left out, and is then "". With `true`, letters after the short option are further options, as in
+   * `-pq`. With "joined", they are the value, as in `-m3`.
    */
   readonly optional?: true | "joined";
   /** pcs searches the help for the names of options. */
@@ -40,12 +40,12 @@ export class Options<Name extends string> {
   }
 
   all(name: Name): string[] {
-    return this.given.filter(([one]) => one === name).map(([, value]) => value);
+    return this.given.filter(([option]) => option === name).map(([, value]) => value);
   }
 
   /** The last of these options that was given: of several commands, the last one wins. */
   last<Some extends Name>(...names: readonly Some[]): Some | undefined {
-    return this.given.flatMap(([one]) => names.filter((name) => name === one)).at(-1);
+    return this.given.flatMap(([option]) => names.filter((name) => name === option)).at(-1);
   }
 }
 
@@ -55,7 +55,9 @@ function namesOf<Name extends string>(specs: OptionSpecs<Name>): Name[] {
 
 /** Each spelling with its dashes. */
 function spellingsOf(name: string, { aliases }: OptionSpec): string[] {
-  return [name, ...(aliases?.split(" ") ?? [])].map((one) => (one.length === 1 ? `-${one}` : `--${one}`));
+  return [name, ...(aliases?.split(" ") ?? [])].map((spelling) =>
+    spelling.length === 1 ? `-${spelling}` : `--${spelling}`,
+  );
 }
 
 /**
@@ -73,7 +75,7 @@ export function parseOptions<Name extends string>(
   const rest = [...args];
 
   const find = (spelling: string): Name => {
-    const name = namesOf(specs).find((one) => spellingsOf(one, specs[one]).includes(spelling));
+    const name = namesOf(specs).find((option) => spellingsOf(option, specs[option]).includes(spelling));
     if (name !== undefined) return name;
     const reason = Object.entries(unsupported).find(([names]) => names.split(" ").includes(spelling))?.[1];
     const text = reason ?? "--help lists the supported options.";

@@ -22,7 +22,10 @@ export function cdata(text: string): string {
   return `<![CDATA[${text.replaceAll("]]>", "]]]]><![CDATA[>")}]]>`;
 }
 
-/** Also serves as `onDanger` of the client library: scripts call the tools, so they neither wait nor ask. */
+/**
+ * Returns a function that prints warnings. It also serves as the client library's `onDanger`: scripts call the tools,
+ * so a dangerous change gets a warning instead of a prompt or a pause.
+ */
 export function warningPrinter(tool: string, output: Pick<ToolContext, "printError">) {
   return (warnings: readonly string[]): void => {
     for (const text of warnings) output.printError(`${tool}: warning: ${text}\n`);

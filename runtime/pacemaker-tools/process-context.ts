@@ -1,4 +1,4 @@
-// The context of a tool that runs in a process of its own.
+// Implements `ToolContext` (context.ts) for a tool that runs as a separate process, rather than inside the node.
 
 import { closeSync, ftruncateSync, openSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { hostname } from "node:os";
@@ -105,8 +105,8 @@ function writeFile(path: string, text: string): void {
 }
 
 /**
- * In place, because pcs reads its temporary files through a descriptor that it keeps open. The file grows first, so a
- * full disk leaves it as it was.
+ * Overwrites a file in place, because pcs reads its temporary files through a descriptor that it keeps open. The part
+ * beyond the old size is written first, so a full disk leaves the file as it was.
  */
 function overwrite(path: string, bytes: Buffer, oldSize: number): void {
   const file = openSync(path, "r+");

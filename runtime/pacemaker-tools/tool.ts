@@ -1,4 +1,5 @@
-// Defines a tool, and adds what all have in common: help, version, XML output and error reporting.
+// `defineTool` turns the options and the handler of an emulated Pacemaker command into a `Tool`. It adds what all tools
+// have in common: help, version, XML output and error reporting.
 
 import { escapeXml } from "../formats/xml.ts";
 import type { ToolContext } from "./context.ts";
@@ -10,7 +11,8 @@ export const PACEMAKER_VERSION = "2.1.5";
 const XML_API_VERSION = "2.25";
 
 /**
- * Where a call runs. In the node it takes milliseconds, but it must not wait, read files or keep the main thread busy.
+ * Where a call runs: inside the node, or as a separate process. Inside the node it takes milliseconds, but it must not
+ * wait, read files or keep the main thread busy.
  * - `node`: cheap at any size of the CIB.
  * - `node-if-small`: the cost grows with the CIB.
  * - `node-for-agents`: changes the configuration. An operator's change needs the checks of the client library.
@@ -29,7 +31,10 @@ const COMMON = {
 export type CommonOption = keyof typeof COMMON;
 export type ParsedOptions<Specs> = Options<(keyof Specs & string) | CommonOption>;
 
-/** A number is an exit code that is not Pacemaker's, such as an agent's. Without a code, only an error is a failure. */
+/**
+ * How a tool ends: with the name of one of Pacemaker's exit codes, with another code such as an agent's, or with
+ * nothing for success.
+ */
 export type Completion = Promise<Exit | number> | Promise<void>;
 
 export interface ToolDefinition<Name extends string> {
@@ -62,7 +67,7 @@ export interface ToolCall {
 export type Tool = (name: string, args: readonly string[]) => ToolCall;
 
 export function defineTool<Name extends string>(definition: ToolDefinition<Name>): Tool {
-  // Twice, so that the tool's own options are found first and also win.
+  // The tool's options are spread twice: first, so that their letters are found first, and last, so that they override.
   const specs: OptionSpecs<Name | CommonOption> = { ...definition.options, ...COMMON, ...definition.options };
   return (name, args) => {
     try {

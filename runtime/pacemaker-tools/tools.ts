@@ -1,4 +1,5 @@
-// The table of tools. runtime/packaging/build/main.mjs creates an executable for each.
+// The table of the Pacemaker and Corosync commands that Systole emulates. runtime/packaging/build/main.mjs creates an
+// executable for each.
 
 import type { Daemon } from "./agents/daemons.ts";
 import { type Tool, unknownTool } from "./tool.ts";

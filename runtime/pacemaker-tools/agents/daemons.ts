@@ -1,5 +1,5 @@
-// Pacemaker's daemons, as far as front ends call them: `metadata` describes the options that Systole accepts, and
-// `version` names the emulated release.
+// Emulates the two commands that front ends (pcs, crmsh) run on Pacemaker's daemons: `metadata` describes the options
+// that Systole accepts, and `version` names the emulated release.
 
 import { FENCE_SETTINGS } from "../../model/validate/fence-settings.ts";
 import { type OptionDescription, PROPERTY_DESCRIPTIONS } from "../../model/validate/option-descriptions.ts";
@@ -11,7 +11,10 @@ import { metadataXml, type ParameterInfo } from "./metadata-xml.ts";
 
 export type Daemon = "based" | "controld" | "fenced" | "schedulerd";
 
-/** Front ends merge the lists, but people look for a property where Pacemaker has it. The scheduler has the rest. */
+/**
+ * The cluster properties that each daemon describes; the scheduler describes all others. Front ends merge the lists,
+ * but people look for a property where Pacemaker has it.
+ */
 const OF_BASED = /^(enable-acl|cluster-ipc-limit)$/;
 const OF_CONTROLD =
   /^(dc-|crmd-|join-|cluster-(infrastructure|name|recheck)|load-|node-action-|election-|shutdown-escalation|transition-|last-lrm-)|-(reaction|watchdog-timeout|max-attempts)$/;
@@ -54,6 +57,7 @@ function daemonOf(name: string): Daemon {
 const DESCRIPTIONS: Readonly<Record<string, OptionDescription>> = PROPERTY_DESCRIPTIONS;
 
 function property(name: string, kind: ValueKind): ParameterInfo {
+  // `same` is the property of which this name is an alias, and `without` is the default value.
   const { same = name } = DESCRIPTIONS[name] ?? {};
   const { text = "Accepted for compatibility with Pacemaker. It has no effect.", without } = DESCRIPTIONS[same] ?? {};
   return { name, description: same === name ? text : `${text} Same as ${same}.`, type: typeOf(kind), default: without };

@@ -1,6 +1,7 @@
-// The names of Systole's fence devices in pcs and crmsh: `systole/ipmi`, in the style of `external/ipmi`.
+// Converts the type of a fence device plugin between its two spellings. The CIB stores `systole:ipmi`, and pcs and
+// crmsh see `systole/ipmi`, in the style of `external/ipmi`.
 //
-// The CIB has `systole:ipmi`, but pcs refuses a colon in the name of a fence agent, and crmsh takes it for a provider.
+// Two spellings are needed because pcs refuses a colon in the name of a fence agent, and crmsh takes it for a provider.
 
 import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -19,11 +20,13 @@ export function pluginOfDevice(type: string): string | undefined {
 
 const storedType = (type: string): string => type.replace(PREFIX, "systole:");
 
-/** Rewrites the types of the devices in and below an element. Returns the same object if there are none. */
-export function withStoredDeviceType(one: Element): Element {
-  if (!HAS_AGENT.has(one.name)) return withChildren(one, one.children.map(withStoredDeviceType));
-  const { class: kind, type = "" } = one.attributes;
-  return kind === "stonith" && storedType(type) !== type ? withAttributes(one, { type: storedType(type) }) : one;
+/** Gives the devices in and below an element the stored spelling. Returns the same object if nothing changes. */
+export function withStoredDeviceType(element: Element): Element {
+  if (!HAS_AGENT.has(element.name)) return withChildren(element, element.children.map(withStoredDeviceType));
+  const { class: kind, type = "" } = element.attributes;
+  return kind === "stonith" && storedType(type) !== type
+    ? withAttributes(element, { type: storedType(type) })
+    : element;
 }
 
 export function withStoredDeviceTypes(edits: readonly CibEdit[]): CibEdit[] {

@@ -16,7 +16,7 @@ const UNIT_DIRECTORIES = ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].
 
 const sorted = (names: readonly string[]): string[] => [...new Set(names)].sort(compareText);
 
-/** Each has one subdirectory for each provider. */
+/** The directories that hold OCF agents, each with one subdirectory for each provider. */
 export function ocfDirectories(context: ToolContext): readonly string[] {
   const root = context.process().env["OCF_ROOT"];
   return root ? [...new Set([join(root, "resource.d"), ...AGENT_DIRECTORIES])] : AGENT_DIRECTORIES;
@@ -46,17 +46,18 @@ export function listStandards(): string[] {
 }
 
 export function listProviders(context: ToolContext): string[] {
-  return sorted([...ocfDirectories(context).flatMap((one) => entries(one, "directory")), OWN_PROVIDER]);
+  return sorted([...ocfDirectories(context).flatMap((directory) => entries(directory, "directory")), OWN_PROVIDER]);
 }
 
 /**
- * The providers that have this agent. crmsh asks this for each agent that it lists, so the node answers, and must not
- * block.
+ * The providers that have this agent. crmsh asks this for each agent that it lists, so the call runs inside the node
+ * for speed, and must use only asynchronous I/O.
  */
 export async function listAlternatives(type: string, context: ToolContext): Promise<string[]> {
   if (!/^[^./][^/]*$/.test(type)) return [];
   const found = (await pluginNames("resource-agent", context)).includes(type) ? [OWN_PROVIDER] : [];
-  // With another OCF_ROOT, api/tool-client/tool.sh does not ask the node.
+  // `listPlugins` is set only inside the node, which can ignore OCF_ROOT: api/tool-client/tool.sh runs a call with
+  // another OCF_ROOT in a process.
   for (const directory of context.listPlugins === undefined ? ocfDirectories(context) : AGENT_DIRECTORIES) {
     for (const provider of await readdir(directory).catch(() => [])) {
       if (provider === OWN_PROVIDER || provider.startsWith(".")) continue;
@@ -75,12 +76,12 @@ export async function listAgents(
 ): Promise<string[]> {
   switch (standard) {
     case "ocf": {
-      const providers = listProviders(context).filter((one) => one === (provider ?? one));
+      const providers = listProviders(context).filter((installed) => installed === (provider ?? installed));
       const plugins = providers.includes(OWN_PROVIDER) ? await listedPlugins(context) : [];
-      return sorted([...providers.flatMap((one) => scriptsOf(one, context)), ...plugins]);
+      return sorted([...providers.flatMap((name) => scriptsOf(name, context)), ...plugins]);
     }
     case "stonith": {
-      const installed = FENCE_DIRECTORIES.flatMap((one) => entries(one, "program")).filter(mayBeFenceAgent);
+      const installed = FENCE_DIRECTORIES.flatMap((directory) => entries(directory, "program")).filter(mayBeFenceAgent);
       return sorted([...installed, ...(await pluginNames("fence-device", context)).map(deviceName)]);
     }
     case "lsb":
@@ -94,15 +95,15 @@ export async function listAgents(
   }
 }
 
-/** Scripts under Systole's name are exported plugins, which only Pacemaker runs. */
+/** The agent scripts of a provider. Those of the provider `systole` are exported plugins, which only Pacemaker runs. */
 function scriptsOf(provider: string, context: ToolContext): string[] {
   if (provider === OWN_PROVIDER) return [];
-  return ocfDirectories(context).flatMap((one) => entries(join(one, provider), "program"));
+  return ocfDirectories(context).flatMap((directory) => entries(join(directory, provider), "program"));
 }
 
 function units(): string[] {
   if (!existsSync(SYSTEM_PATHS.runtimeDirectory)) return [];
-  return UNIT_DIRECTORIES.flatMap((one) => entries(one, "file"))
+  return UNIT_DIRECTORIES.flatMap((directory) => entries(directory, "file"))
     .filter((name) => /\.(service|socket|timer|mount|path)$/.test(name))
     .map((name) => name.replace(/\.service$/, ""));
 }
@@ -111,26 +112,30 @@ function units(): string[] {
 export function unitFile(type: string): string | undefined {
   const unit = /\.(service|socket|timer|target|mount|path)$/.test(type) ? type : `${type}.service`;
   const names = [unit, unit.replace(/@.*\./, "@.")];
-  return UNIT_DIRECTORIES.flatMap((one) => names.map((name) => join(one, name))).find((path) => existsSync(path));
+  return UNIT_DIRECTORIES.flatMap((directory) => names.map((name) => join(directory, name))).find((path) =>
+    existsSync(path),
+  );
 }
 
 /**
- * pcs expands a bare agent name by searching all lists without regard to case, and refuses one that it finds twice. So
- * that `pcs resource create fs Filesystem` keeps its meaning, it does not see a plugin with the name of an installed
- * agent while it does that.
+ * The plugins to list as OCF agents. While pcs expands a bare agent name, a plugin with the name of an installed agent
+ * is left out. pcs ignores case and refuses a name that it finds twice, so `pcs resource create fs Filesystem` would
+ * fail otherwise.
  */
 async function listedPlugins(context: ToolContext): Promise<string[]> {
   const names = await pluginNames("resource-agent", context);
   if (!isExpandingName()) return names;
-  const installed = listProviders(context).flatMap((one) => scriptsOf(one, context).map((name) => name.toLowerCase()));
+  const installed = listProviders(context).flatMap((provider) =>
+    scriptsOf(provider, context).map((name) => name.toLowerCase()),
+  );
   return names.filter((name) => !installed.includes(name));
 }
 
-/** pcs passes nothing that tells this from `pcs resource list`, so its command line has to. */
+/** Whether the caller is pcs, expanding an agent's name. Only its command line tells that from `pcs resource list`. */
 function isExpandingName(): boolean {
   try {
     const args = readFileSync(`/proc/${process.ppid}/cmdline`, "utf8").split("\0");
-    return args.some((one) => basename(one) === "pcs") && args.some((one) => /^(create|describe)$/.test(one));
+    return args.some((arg) => basename(arg) === "pcs") && args.some((arg) => /^(create|describe)$/.test(arg));
   } catch {
     return false;
   }

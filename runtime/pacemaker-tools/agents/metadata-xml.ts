@@ -1,5 +1,5 @@
-// Renders OCF 1.1 metadata for what has none of its own: plugins, system services and cluster options.
-// Source: OCF Resource Agent API 1.1, within what the schema of pcs accepts.
+// Renders OCF 1.1 metadata for plugins, system services and cluster options, which cannot print it themselves. Source:
+// OCF Resource Agent API 1.1, within what the schema of pcs accepts.
 
 import { escapeXml, formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";

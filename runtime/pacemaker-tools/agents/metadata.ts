@@ -1,4 +1,5 @@
-// The metadata of an agent: printed by an installed one itself, and generated for plugins and system services.
+// Returns the OCF metadata of an agent. An installed agent prints its metadata itself. For plugins and system services,
+// the metadata is generated.
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -23,8 +24,8 @@ import { describedByNode, findPlugin, optionalSession, type Plugin } from "./plu
 const DEFAULT_TIMEOUT = "20s";
 
 /**
- * `name`: `ocf:heartbeat:IPaddr2`, `systemd:postfix`, `stonith:systole/ipmi`. @throws ToolError if there is no such
- * agent
+ * `name` is, for example, `ocf:heartbeat:IPaddr2`, `systemd:postfix` or `stonith:systole/ipmi`.
+ * @throws ToolError if there is no such agent
  */
 export async function agentMetadata(name: string, context: ToolContext): Promise<string> {
   const [, provider, ocfType] = /^ocf:([^:]+):([^:]+)$/.exec(name) ?? [];
@@ -44,10 +45,13 @@ export async function agentMetadata(name: string, context: ToolContext): Promise
   throw new ToolError("noSuchObject", `Metadata query for ${name} failed: ${reason}`);
 }
 
-/** The directories in which to look for an OCF agent. Only the node knows those of its configuration. */
+/**
+ * The directories in which to look for an OCF agent. If the usual directories lack the agent, this asks the node, whose
+ * configuration may name others.
+ */
 export async function directoriesFor(provider: string, type: string, context: ToolContext): Promise<readonly string[]> {
   const usual = ocfDirectories(context);
-  if (usual.some((one) => existsSync(join(one, provider, type)))) return usual;
+  if (usual.some((directory) => existsSync(join(directory, provider, type)))) return usual;
   const file = await fileOnNode(`ocf:${provider}:${type}`, context);
   return file === undefined ? usual : [dirname(dirname(file))];
 }
@@ -74,20 +78,21 @@ async function deviceMetadata(type: string, context: ToolContext): Promise<strin
   }
   if (!mayBeFenceAgent(type)) return undefined;
   const path =
-    FENCE_DIRECTORIES.map((one) => join(one, type)).find((one) => existsSync(one)) ?? (await fileOnNode(type, context));
+    FENCE_DIRECTORIES.map((directory) => join(directory, type)).find((file) => existsSync(file)) ??
+    (await fileOnNode(type, context));
   if (path === undefined) return undefined;
   const text = await fenceMetadataText(type, path, {});
-  // The cluster starts and stops a device without its agent. crmsh refuses operations that the metadata lacks.
+  // Add start and stop, which the cluster performs without the agent. crmsh refuses operations that the metadata lacks.
   const missing = ["stop", "start"].filter((action) => !text.includes(`<action name="${action}"`));
   const added = missing.map((action) => `\t<action name="${action}" timeout="${DEFAULT_TIMEOUT}"/>\n`);
   return text.replace("</actions>", `${added.join("")}</actions>`);
 }
 
 function pluginMetadata(name: string, { summary, parameters }: Plugin, actions: AgentInfo["actions"]): string {
-  const described = parameters.map((one) => ({
-    ...one,
-    type: parameterType(one.type),
-    required: one.required && one.default === undefined,
+  const described = parameters.map((parameter) => ({
+    ...parameter,
+    type: parameterType(parameter.type),
+    required: parameter.required && parameter.default === undefined,
   }));
   return metadataXml({ name, summary, parameters: described, actions });
 }
@@ -98,7 +103,7 @@ function parameterType(type: string): ParameterInfo["type"] {
   return type === "integer" || type === "boolean" ? type : "string";
 }
 
-/** pcs configures each of these as an operation. */
+/** The actions in the metadata of a plugin. pcs configures operations from them when it creates a resource. */
 function agentActions({ verbs, timeouts }: Plugin): AgentInfo["actions"] {
   const action = (name: string, verb = name) => ({ name, timeout: timeouts[verb] ?? DEFAULT_TIMEOUT });
   const optional = {
@@ -138,7 +143,7 @@ function serviceMetadata(standard: string, type: string): string | undefined {
   const kind = standard === "service" ? (hasSystemd ? "systemd" : "lsb") : standard;
   if (kind !== "systemd" && kind !== "lsb") return undefined;
   const script = join(SYSTEM_PATHS.initScripts, type);
-  // systemd generates a unit for each init script.
+  // Without a unit file, fall back to the init script: systemd generates a unit for each script.
   const path = (kind === "systemd" ? unitFile(type) : undefined) ?? (kind === "lsb" || hasSystemd ? script : "");
   if (!existsSync(path)) return undefined;
   const { timeout, interval, summary } = SERVICES[kind];

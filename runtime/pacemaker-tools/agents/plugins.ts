@@ -13,7 +13,7 @@ export type AgentKind = "resource-agent" | "fence-device";
 type Described = ApiResult<"plugin-describe">["plugins"][number];
 export type Plugin = Pick<Described, "summary" | "verbs" | "parameters" | "timeouts">;
 
-/** The nodes implement this device themselves. */
+/** The description of the watchdog device. It is listed like a plugin, but the nodes implement it themselves. */
 const WATCHDOG: Plugin = {
   summary: "Fences a node through its own watchdog.",
   verbs: [],
@@ -21,7 +21,7 @@ const WATCHDOG: Plugin = {
   timeouts: {},
 };
 
-/** Undefined if the node does not run, or does not admit this user. */
+/** A session with the local node; undefined if the node does not run, or does not admit this user. */
 export async function optionalSession(context: ToolContext): Promise<Session | undefined> {
   try {
     return await context.process().session();
@@ -31,7 +31,7 @@ export async function optionalSession(context: ToolContext): Promise<Session | u
   }
 }
 
-/** What the node knows under this reference, which may also name an installed agent. */
+/** The node's description of a plugin or an installed agent; undefined if the node has no usable agent of that name. */
 export async function describedByNode(session: Session, name: string): Promise<Described | undefined> {
   try {
     return (await session.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins.find(isUsable);
@@ -55,7 +55,10 @@ export async function pluginNames(kind: AgentKind, context: ToolContext): Promis
     const { bundledFiles } = await import("../../plugin-host/describing.ts");
     return [...bundledFiles(kind).keys(), ...builtIn];
   }
-  return [...listed.plugins.filter((one) => one.kind === kind && isUsable(one)).map(({ name }) => name), ...builtIn];
+  return [
+    ...listed.plugins.filter((plugin) => plugin.kind === kind && isUsable(plugin)).map(({ name }) => name),
+    ...builtIn,
+  ];
 }
 
 export async function findPlugin(kind: AgentKind, name: string, context: ToolContext): Promise<Plugin | undefined> {

@@ -40,7 +40,7 @@ export async function runAttributeCommand(context: ToolContext, command: Attribu
   if (found.length === 0 && fallback !== undefined) found.push({ name: name ?? "", value: fallback });
   // Agents recognise a missing attribute by this text.
   if (found.length === 0) throw new ToolError("noSuchObject", "Error performing operation: No such device or address");
-  for (const one of found) context.print(formatAttribute(command, one));
+  for (const attribute of found) context.print(formatAttribute(command, attribute));
 }
 
 function formatAttribute({ scope, id, format }: AttributeCommand, { name, value }: Found): string {
@@ -49,13 +49,14 @@ function formatAttribute({ scope, id, format }: AttributeCommand, { name, value 
   return `scope=${scope} ${id === undefined ? "" : `id=${id}`} name=${name} value=${value}\n`;
 }
 
+/** Fills in the local node's name if the command needs a node and names none. */
 async function placed(context: ToolContext, command: AttributeCommand): Promise<Placed> {
   const { scope, node = "" } = command;
   const needsLocal = (scope === "nodes" || scope === "status") && ["", "auto", "localhost"].includes(node);
   return { ...command, node: needsLocal ? await localName(context) : node };
 }
 
-/** A file can be edited on a machine where no node runs. */
+/** The name of the local node. A CIB file can be edited where no node runs; the host name is used then. */
 async function localName(context: ToolContext): Promise<string> {
   try {
     return (await context.localNode()).name;
@@ -65,23 +66,31 @@ async function localName(context: ToolContext): Promise<string> {
   }
 }
 
+/**
+ * The values that a query prints. It tries a live transient attribute, then an agent's query, then all matching pairs.
+ */
 export async function queryAttributes(context: ToolContext, given: AttributeCommand): Promise<Found[]> {
   const command = await placed(context, given);
   const { scope, node, name, id } = command;
   const cib = await context.cib.read();
+
   if (scope === "status" && context.cib.isLive && name !== undefined && id === undefined) {
     const value = readTransient(cib, await context.localNode(), requireNode(cib, node), name);
     return value === undefined ? [] : [{ name, value }];
   }
+
   if (context.resource !== undefined && name !== undefined && id === undefined) {
-    // SAP HANA's agents find no other nodes unless this names the stack whose format `crm_node --list` has.
+    // SAP HANA's agents parse `crm_node --list` by the name of the stack, and find no other nodes unless it is
+    // "corosync".
     if (scope === "crm_config" && name === "cluster-infrastructure") return [{ name, value: "corosync" }];
     // An agent expects one value, from whichever set.
     const value = readOption(targetOf(cib, command), name);
     if (value !== undefined) return [{ name, value }];
   }
+
   const pairs = matchingPairs(cib, command);
   if (pairs.length > 0 || name === undefined || scope !== "crm_config") return pairs;
+  // A cluster property may be set under another of its names.
   const aliased = propertyNames(name).flatMap((alias) => matchingPairs(cib, { ...command, name: alias }));
   return aliased.map(({ value }) => ({ name, value }));
 }
@@ -91,10 +100,10 @@ function matchingPairs(cib: Element, command: Placed): Pair[] {
 }
 
 function nameFilter({ name, pattern }: AttributeCommand): ((name: string) => boolean) | undefined {
-  if (pattern === undefined) return name === undefined ? undefined : (one) => one === name;
+  if (pattern === undefined) return name === undefined ? undefined : (candidate) => candidate === name;
   const compiled = readPattern(pattern);
   if ("fault" in compiled) throw new ToolError("usage", `The pattern "${pattern}" is not valid: ${compiled.fault}`);
-  return (one) => compiled.match(one) !== undefined;
+  return (candidate) => compiled.match(candidate) !== undefined;
 }
 
 async function write(context: ToolContext, command: Placed, value: string | null): Promise<void> {

@@ -8,12 +8,15 @@ import type { StatusReport } from "../../protocol/control/schema.ts";
 
 export type ControllerState = "S_IDLE" | "S_TRANSITION_ENGINE" | "S_NOT_DC" | "S_ELECTION";
 
-/** A result and the promotion score that its agent has set reach the CIB in separate writes. */
+/**
+ * The pause before a second check for work. An operation's result and the promotion score that its agent has set reach
+ * the CIB in separate writes, and the cluster looks idle between them.
+ */
 const STABLE_MS = 200;
 
 /**
- * Undefined unless the node responds now. Membership is not enough: DRBD's handler takes a response as proof that its
- * peer is alive.
+ * The state of the named node; undefined unless that node responds now. Membership is not enough, because DRBD's
+ * fence-peer handler takes a response as proof that the peer is alive.
  */
 export async function controllerState(
   session: Session,
@@ -26,8 +29,9 @@ export async function controllerState(
   if (!(await responds(session, report, name, signal))) return undefined;
   if (report.standing?.established !== true) return "S_ELECTION";
   if (report.standing.coordinator !== id) return "S_NOT_DC";
-  // The plan is computed here, so a change counts at once, also before the coordinator has planned it. The scheduler is
-  // large.
+
+  // Compute the plan here, so that a change counts even before the coordinator has planned it. The scheduler is large,
+  // so it is loaded on demand.
   const { pendingWork } = await import("../../client/wait/idle.ts");
   if (pendingWork(report).length > 0) return "S_TRANSITION_ENGINE";
   await sleep(STABLE_MS);
@@ -40,9 +44,11 @@ async function responds(session: Session, report: StatusReport, name: string, si
     standing?.view.members.find(({ id }) => id === nodes.find((node) => node.name === name)?.id);
   const member = memberOf(report);
   if (member === undefined) return false;
+  // A complete list of pending operations shows that every member has just responded.
   if (report.pending?.complete === true && member.featureLevel >= FEATURES.pendingResponses) return true;
-  // Some member is silent or ahead. A search for events names the silent ones, and skips those that have left
-  // meanwhile.
+
+  // Otherwise some member has not responded, or has a newer CIB. A search for events serves as a ping: it names the
+  // members that stay silent. It skips members that have left meanwhile, so the membership is checked again.
   const question = { sinceEpochMs: report.epochMs, untilEpochMs: report.epochMs, limit: 1 };
   const { silent } = await session.call("events", question, { signal });
   return !silent.includes(name) && memberOf(await session.call("status", {}, { signal })) !== undefined;

@@ -39,8 +39,8 @@ export function sharedParts(
 }
 
 /**
- * A value without quotes would be cut off. Agents have always been allowed that, and a failure could stop their
- * service.
+ * Refuses positional arguments, which suggest a value with spaces that lacks its quotes. Calls from agents are exempt:
+ * they have always been accepted, and a failure could stop the agent's service.
  */
 export function refuseStrayArguments({ positional }: Given<never>, { resource }: ToolContext): void {
   const stray = positional.find((word) => word !== "");
@@ -64,6 +64,7 @@ export function requireScope(text: string): Scope {
   );
 }
 
+/** Queries and transient attributes run inside the node. A change of the configuration does so only for an agent. */
 export function placementOf(options: Given<SharedOption>, type = options.get("lifetime") ?? "forever"): Placement {
   const isQuery = (options.last("query", "update", "delete") ?? "query") === "query";
   return isQuery || parseScope(type) === "status" ? "node" : "node-for-agents";

@@ -42,6 +42,7 @@ export function requireNode(cib: Element, name: string): AnyNode {
   return node;
 }
 
+/** The element and the kind of attribute set that a scope names, with the id that a new set would get. */
 export function targetOf(cib: Element, { scope, node, utilization }: Place): OptionTarget {
   const at = (path: CibPath, set: string, newSetId: string) => ({ owner: elementAt(cib, path), path, set, newSetId });
   const section = [{ name: "configuration" }, { name: scope }];
@@ -56,7 +57,7 @@ export function targetOf(cib: Element, { scope, node, utilization }: Place): Opt
   return at(path, "instance_attributes", `nodes-${id}`);
 }
 
-/** In document order. */
+/** The pairs that match the filter, in document order. */
 export function findPairs(target: OptionTarget, filter: PairFilter): Pair[] {
   const sets = childrenNamed(target.owner, target.set).filter(
     ({ attributes }) => filter.set === undefined || attributes["id"] === filter.set,
@@ -65,7 +66,8 @@ export function findPairs(target: OptionTarget, filter: PairFilter): Pair[] {
     childrenNamed(set, "nvpair").flatMap((pair) => {
       const { id, name, value = "" } = pair.attributes;
       if (id === undefined || name === undefined || filter.matches?.(name) === false) return [];
-      // The mark of an agent's value is a prefix of its id.
+      // A pair that an agent has written has a prefix on its id (model/records/agent-written.ts). It also matches
+      // without.
       const hasId =
         filter.id === undefined || id === filter.id || (isAgentWritten(pair) && id.endsWith(`-${filter.id}`));
       return hasId ? [{ path: [...target.path, stepTo(set), stepTo(pair)], set, id, name, value }] : [];

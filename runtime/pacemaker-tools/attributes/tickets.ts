@@ -13,7 +13,7 @@ export const ticketState = (cib: Element, name: string): Element | undefined => 
 
 /** @throws ToolError unless the ticket has a state or a constraint */
 export function requireTicket(cib: Element, name: string): Ticket {
-  const ticket = ticketsOf(cib).find((one) => one.name === name);
+  const ticket = ticketsOf(cib).find((candidate) => candidate.name === name);
   if (ticket === undefined) throw new ToolError("noSuchObject", `No such ticket '${name}'`);
   return ticket;
 }
@@ -28,7 +28,9 @@ export function formatTickets(cib: Element, name: string | undefined, style: "in
     const text = shown.map(([key, value]) => `${key}=${formatValue(key, value)}`).join(", ");
     return style === "info" ? `${state} ${text}` : `${state} (${text})`;
   };
-  return (name === undefined ? ticketsOf(cib) : [requireTicket(cib, name)]).map((one) => `${line(one)}\n`).join("");
+  return (name === undefined ? ticketsOf(cib) : [requireTicket(cib, name)])
+    .map((ticket) => `${line(ticket)}\n`)
+    .join("");
 }
 
 function formatValue(key: string, value: string): string {

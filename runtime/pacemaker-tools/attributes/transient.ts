@@ -9,7 +9,10 @@ import { ToolError } from "../exit-codes.ts";
 import { expandIncrement, incrementOf } from "./increment.ts";
 import { requireNode } from "./pairs.ts";
 
-/** A commit takes milliseconds. The pauses double, and add up to 16 s, which allows for a new coordinator. */
+/**
+ * The pauses while waiting for a write to reach the CIB, which usually takes milliseconds. They double, and add up to
+ * 16 s, which allows for a change of the coordinator.
+ */
 const FIRST_PAUSE_MS = 4;
 const LAST_PAUSE_MS = 8_192;
 
@@ -21,15 +24,15 @@ export interface TransientWrite {
   readonly dampeningMs: number;
 }
 
-/** Includes a write of the local node that the CIB does not show yet. */
+/** The value of a transient attribute, including a write of the local node that the CIB does not show yet. */
 export function readTransient(cib: Element, local: LocalNode, node: AnyNode, name: string): string | undefined {
   const pending = node.name === local.name ? local.pendingAttribute(name) : undefined;
   return pending === undefined ? transientAttribute(cib, node.id, name) : (pending ?? undefined);
 }
 
 /**
- * An operator's undampened write is in the CIB on return, also where a node of an earlier release has answered before
- * the commit.
+ * Sets or deletes a transient attribute. For an operator's write without dampening, it waits until the CIB shows the
+ * value, because a node of an earlier release responds before the commit.
  */
 export async function writeTransient(context: ToolContext, write: TransientWrite): Promise<void> {
   const { name, dampeningMs } = write;
@@ -38,18 +41,20 @@ export async function writeTransient(context: ToolContext, write: TransientWrite
   const node = requireNode(cib, write.node);
   const before = readTransient(cib, local, node, name);
   const value = write.value === null ? null : expandIncrement(write.value, before);
+
   const isAgent = context.resource !== undefined;
-  // Agents repeat their values with each monitor. Any other repetition may have to cancel a pending write, or end its
-  // dampening.
+  // Skip an agent's write of the current value, since agents repeat their values in each monitor. Any other repeated
+  // value is sent, because it may have to cancel a pending write, or end that write's dampening.
   const isSettled = node.name === local.name && local.pendingAttribute(name) === undefined;
   if (isAgent && isSettled && value === (before ?? null)) return;
   await local.setAttribute(node.name, name, value, dampeningMs, incrementOf(write.value ?? ""));
   if (isAgent || dampeningMs > 0 || !local.quorate) return;
+
   const committed = transientAttribute(cib, node.id, name);
   for (let pauseMs = FIRST_PAUSE_MS; pauseMs <= LAST_PAUSE_MS; pauseMs *= 2) {
     await sleep(pauseMs);
     const now = transientAttribute(await context.cib.read(), node.id, name);
-    // Another writer may have followed at once.
+    // Any change of the value ends the wait, because another writer may have followed at once.
     if (now === (value ?? undefined) || now !== committed) return;
   }
   throw new ToolError(

@@ -25,7 +25,11 @@ export interface AttributeWrite extends Place {
   readonly byAgent: boolean;
 }
 
-/** The summary has no value, which may be a secret. @throws ToolError */
+/**
+ * The edits of a write, and the existing pairs that it addresses. The summary for the history omits the value, which
+ * may be a secret.
+ * @throws ToolError
+ */
 export function writeEdits(cib: Element, write: AttributeWrite): EditPlan & { readonly pairs: readonly Pair[] } {
   const target = targetOf(cib, write);
   const pairs = addressedPairs(target, write);
@@ -47,21 +51,29 @@ export function writeEdits(cib: Element, write: AttributeWrite): EditPlan & { re
   return { ...plan(isMarked(write, name) ? markedEdits(cib, edits) : edits, `set ${subject}`), pairs };
 }
 
-/** The cluster's options and records are never marked as agent-written. */
+/**
+ * Whether the pair is marked as written by an agent, so that applying an older configuration does not roll it back.
+ * Cluster properties that Systole defines and the `systole-*` records are never marked.
+ */
 function isMarked({ byAgent, scope }: AttributeWrite, name: string): boolean {
   if (!byAgent || name.startsWith("systole-")) return false;
   return scope === "nodes" || (scope === "crm_config" && !Object.hasOwn(CLUSTER_PROPERTIES, name));
 }
 
+/** The existing pairs that a write changes or deletes. Throws if an operator's write is ambiguous. */
 function addressedPairs(target: OptionTarget, { scope, name, set, id, byAgent }: AttributeWrite): Pair[] {
-  // An alias that is set would keep overriding this name.
+  // Include the aliases of a cluster property. An alias that is set would keep overriding this name.
   const names = name === undefined ? undefined : scope === "crm_config" ? propertyNames(name) : [name];
-  const matches = names && ((one: string) => names.includes(one));
-  // `cluster start` deletes the set of `cluster stop`, and with it whatever was written there.
+  const matches = names && ((candidate: string) => names.includes(candidate));
+  // Skip the set that `cluster stop` creates (HOLD), unless it is named: `cluster start` deletes it with all its
+  // values.
   const all = findPairs(target, { matches, id }).filter((pair) => pair.set.attributes["id"] !== HOLD || set === HOLD);
-  // Agents and their hooks write with a set and read without one, so a second copy would leave them a stale value.
+
+  // For an agent's attribute, change the copy in the named set and in every set without a rule. Agents and their hooks
+  // write with a set name and read without it, so they could read a stale copy.
   if (id === undefined && (byAgent || isAgentName(name ?? "")))
     return all.filter((pair) => pair.set.attributes["id"] === set || !hasRule(pair.set));
+
   const pairs = all.filter((pair) => set === undefined || pair.set.attributes["id"] === set);
   if (new Set(pairs.map((pair) => pair.name)).size === pairs.length) return pairs;
   const lines = pairs.map((pair) => `  Value: ${pair.value} \t(id=${pair.id})`);
@@ -72,6 +84,7 @@ function addressedPairs(target: OptionTarget, { scope, name, set, id, byAgent }:
 function checkValue({ scope, utilization }: Place, name: string, value: string): void {
   const invalid = (text: string) => new ToolError("invalidConfiguration", `${text} Nothing was changed.`);
   if (utilization && !INTEGER.accepts(value)) throw invalid(`${name}="${value}" is not ${INTEGER.wanted}.`);
+  // `true`: a property with an unknown name is accepted.
   const refusal =
     scope === "crm_config" ? refusedOption(CLUSTER_PROPERTIES, "property", [name, value], true) : undefined;
   if (refusal !== undefined) throw invalid(refusal.refused);

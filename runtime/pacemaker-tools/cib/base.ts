@@ -1,5 +1,8 @@
-// Finds the version of the cluster's CIB from which an input was made, and checks what has changed since. A replacement
-// cannot be merged with a concurrent change, and Pacemaker silently undoes that.
+// Protects concurrent changes from an outdated input of cibadmin. Tools such as pcs read the CIB, edit their copy, and
+// replace the cluster's CIB with it. Pacemaker then silently undoes whatever has changed in between.
+//
+// This file finds the base, the version of the CIB from which the input was made, and checks what has changed since.
+// Changes by agents and by the cluster are merged. Changes by operators lead to a warning or a refusal.
 
 import { readDocument, readDocumentOfVersion, readHistory, readUndisturbedBase } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
@@ -17,16 +20,21 @@ import { withoutRecords } from "./presentation.ts";
 import { type CibRequest, requireNotOlder, transformed } from "./request.ts";
 import { summarize } from "./summary.ts";
 
-/** The coordinator writes these at each change. A tool that changes a file raises its epoch, but leaves them. */
+/**
+ * The attributes of <cib> that the coordinator writes at each change. They identify the base even in a file that was
+ * edited offline, because the tools raise such a file's epoch, but keep these attributes.
+ */
 const STAMPS = ["cib-last-written", "update-origin", "update-client"];
 /** The sets to which agents and the cluster write. */
 const SETS = ["instance_attributes", "cluster_property_set"];
 
-/** Each result of an operation raises num_updates, so that is no reason to refuse a change of the configuration. */
+/**
+ * A version without num_updates. Each operation's result raises that counter, although the configuration is the same.
+ */
 export const epochsOf = (version: CibVersion): CibVersion => ({ ...version, numUpdates: 0 });
 const compareEpochs = (a: CibVersion, b: CibVersion): number => compareVersions(epochsOf(a), epochsOf(b));
 
-/** The stored CIB from which the input was made; undefined if it does not say, or the history does not have it. */
+/** The stored CIB from which the input was made; undefined if the input has no version, or the history lacks it. */
 export async function findBase(session: Session, { origin, source }: CibRequest): Promise<Element | undefined> {
   const version = source ?? (origin && versionOf(origin.cib));
   if (version === undefined) return undefined;
@@ -35,6 +43,8 @@ export async function findBase(session: Session, { origin, source }: CibRequest)
   if (origin === undefined) return same;
   const { attributes } = origin.cib;
   if (same !== undefined && STAMPS.every((name) => same.attributes[name] === attributes[name])) return same;
+
+  // The input's version does not lead to its base. Look for the single change in the history that has its stamps.
   const [only, other] = (await readHistory(session)).filter(
     ({ who, epochMs }) =>
       who === attributes["update-client"] && formatLastWritten(epochMs) === attributes["cib-last-written"],
@@ -45,8 +55,8 @@ export async function findBase(session: Session, { origin, source }: CibRequest)
 }
 
 /**
- * True if the configuration has changed since `base`, but by no operator. The history knows that of every change, also
- * of one that leaves no mark.
+ * Whether the configuration has changed since `base`, but only by agents and the cluster. This asks the history, which
+ * knows the author of every change, even where the CIB does not mark it.
  */
 export async function isUndisturbed(session: Session, base: Element, stored: Element): Promise<boolean> {
   const version = versionOf(base);
@@ -55,8 +65,8 @@ export async function isUndisturbed(session: Session, base: Element, stored: Ele
 }
 
 /**
- * The request's result with the changes since `base`; undefined if both write the same element. Both CIBs are as
- * cibadmin shows them.
+ * Applies the request to `base`, and adds the changes since then. Returns undefined if both change the same element.
+ * `shown` and `base` are in the form that cibadmin shows (presentation.ts).
  */
 export function mergedResult(shown: Element, request: CibRequest, base: Element): Element | undefined {
   if (request.kind === "replace" && request.force) return transformed(shown, request);
@@ -67,8 +77,8 @@ export function mergedResult(shown: Element, request: CibRequest, base: Element)
 }
 
 /**
- * Returns a warning if the input may undo what operators have changed since `base`. @throws ToolError where that cannot
- * be intended
+ * Returns a warning if the input may undo what operators have changed since `base`.
+ * @throws ToolError if that cannot be intended: for a patch of another version, an older whole CIB, or piped input
  */
 export function checkOutdated(
   stored: Element,
@@ -79,12 +89,13 @@ export function checkOutdated(
   const isCurrent = base !== undefined && compareEpochs(versionOf(base), present) === 0;
   const since = base === undefined || isCurrent ? undefined : changesSince(base, stored);
   if (base !== undefined && since === undefined) return [];
+
   if (source !== undefined) requireVersion(epochsOf(source), present);
   if (origin?.isWhole) requireNotOlder(epochsOf(versionOf(origin.cib)), present);
   if (base === undefined || origin === undefined) return [];
   const text = `The input was made from version ${formatVersion(epochsOf(versionOf(base)))}`;
-  // That is how pcs returns the CIB that it has just read. A file is its documented way to restore an old
-  // configuration.
+  // pcs pipes back the CIB that it has just read, so outdated piped input means a race. A file only gets a warning,
+  // because that is the documented way to restore an old configuration with pcs.
   if (origin.isPiped && compareEpochs(versionOf(origin.cib), versionOf(base)) === 0 && !force)
     throw callFailed(
       "old",
@@ -95,8 +106,8 @@ export function checkOutdated(
 }
 
 /**
- * A file that was edited offline is no backup, and its author cannot have meant to delete what did not exist yet. pcs
- * would hide a warning.
+ * Refuses a file that was edited offline, if it would delete resources or constraints that were created after it was
+ * saved. Its author cannot have meant that, and pcs would hide a warning. An unedited file passes, as a backup.
  * @throws ToolError
  */
 export function refuseUnseenDeletions(
@@ -129,12 +140,12 @@ function changesSince(base: Element, stored: Element): string | undefined {
   return diffElements(then, now).every(isReordering) ? undefined : summarize(then, now);
 }
 
-/** An agent leaves one behind when it deletes its last value. */
+/** Removes empty attribute sets. An agent leaves such a set behind when it deletes its last value. */
 function withoutEmptySets(parent: Element): Element {
-  const isEmptySet = (one: Element): boolean =>
-    SETS.includes(one.name) && sameElement(one, element(one.name, { id: one.attributes["id"] }));
+  const isEmptySet = (child: Element): boolean =>
+    SETS.includes(child.name) && sameElement(child, element(child.name, { id: child.attributes["id"] }));
   return mapChildren(
-    filterChildren(parent, (one) => !isEmptySet(one)),
+    filterChildren(parent, (child) => !isEmptySet(child)),
     withoutEmptySets,
   );
 }

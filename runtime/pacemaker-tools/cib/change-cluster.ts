@@ -1,4 +1,4 @@
-// Carries out a request on the running cluster, through the client library.
+// Carries out a change by cibadmin or crm_shadow (request.ts) on the running cluster, through the client library.
 //
 // The request applies to the CIB as cibadmin shows it (presentation.ts), and is computed again if the configuration
 // changes meanwhile.
@@ -34,21 +34,24 @@ import { summarize } from "./summary.ts";
 
 /** The attributes of <cib> that a request can set. The cluster writes the others. */
 const SETTABLE = ["admin_epoch", "validate-with"];
+
 interface Facts {
   readonly request: CibRequest;
   readonly clusterName: string;
   readonly members: LocalNode["nodes"];
+  /** The version of the CIB from which the input was made, if it is known (base.ts). */
   readonly base: Element | undefined;
 }
 
 interface Computed extends EditPlan {
+  /** The transient attributes to write after the edits. */
   readonly attributes: readonly AttributeChange[];
 }
 
 export async function changeCluster(context: ToolContext, tool: string, request: CibRequest): Promise<void> {
   const session = await context.process().session();
   const node = await context.localNode();
-  // A node that only this node's file names is not in the CIB yet.
+  // Leave out a node that is named in the local configuration file, but is not in the CIB yet.
   const listed = configuredNodes((await node.report()).cib).map(({ attributes }) => attributes["id"]);
   const members = node.nodes.filter(({ id }) => listed.includes(`${id}`));
   const base = await findBase(session, request);
@@ -68,7 +71,7 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   const warn = warningPrinter(tool, context);
   const onProgress = ({ text }: { readonly text: string }): void => warn([text]);
   const { before, after } = await change.draft();
-  // A transient attribute can put a node in standby.
+  // Agents may also veto a change of transient attributes, because such an attribute can put a node in standby.
   if (last?.attributes.length)
     await checkVetoes(session, before, withAttributeChanges(after, last.attributes), { onProgress });
 
@@ -77,7 +80,10 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   warn([...notes, ...warnings, ...deferred]);
 }
 
-/** `undisturbed`: the base, if only agents and the cluster have written since. */
+/**
+ * Translates the request into edits of the stored CIB. `undisturbed` is the input's base, if only agents and the
+ * cluster have written since; their changes are then merged.
+ */
 function compute(stored: Element, facts: Facts, undisturbed: Element | undefined): Computed {
   const { request, clusterName } = facts;
   const show = (cib: Element) => withFrontEndDeviceTypes(withoutRecords(withClusterProperties(cib, clusterName)));
@@ -86,7 +92,7 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
   const merged = undisturbed && mergedResult(shown, request, show(undisturbed));
   const notes = merged === undefined ? checkOutdated(stored, request, facts.base) : [];
   const result = merged ?? transformed(shown, request);
-  // The status section of a whole CIB is a snapshot, not a request.
+  // Ignore the status section of a whole CIB. It shows the state when the copy was made, and requests nothing.
   const wanted = request.origin?.isWhole ? withChildren(result, [configurationOf(result), statusOf(shown)]) : result;
 
   const { attributes, edits: statusEdits } = statusChanges(shown, wanted);
@@ -112,8 +118,8 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
     parts.push(request.kind === "bump" ? "raise the epoch" : `set ${Object.keys(root).join(", ")}`);
   }
   if (changes.length > 0) {
-    // As a whole, which keeps the order of elements. The node then refuses only what cannot run, and not the unknown
-    // parameters that `pcs --force` allows.
+    // Replace the configuration as a whole, which keeps the order of elements. The node then refuses only what cannot
+    // run, and accepts the unknown parameters that `pcs --force` allows.
     edits.push({ edit: "replace-configuration", element: configuration });
     parts.push(summarize(present, configuration));
   }
@@ -122,7 +128,9 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
 }
 
 /**
- * Returns a warning if a replacement brings other records than the cluster has. @throws ToolError if an edit sets one
+ * Checks whether the input differs from the cluster's protected `systole-*` records, which only the cluster writes.
+ * Returns a warning for a replacement.
+ * @throws ToolError if an edit sets a record
  */
 function checkRecords(stored: Element, wanted: Element, { kind }: CibRequest): string[] {
   const records = safetyChanges(stored, wanted).to;
@@ -133,13 +141,15 @@ function checkRecords(stored: Element, wanted: Element, { kind }: CibRequest): s
 }
 
 /**
- * What agents and DRBD have written survives a replacement, unless the operator has evidently changed it. `kept` is
- * what is in doubt.
+ * Carries the values of agents and the constraints of DRBD's fence-peer handler over into a replacement, unless the
+ * operator has evidently changed them. `kept` names what was kept although the operator may have meant to change it.
  */
 function keepState(wanted: Element, stored: Element, { request, base }: Facts): KeptState {
   const values = keepAgentValues(wanted, stored, base);
   const doubtful = base === undefined ? values.kept : [];
-  // pcs deletes a constraint by replacing the section, without a version.
+  // The input's DRBD constraints count as the operator's choice in two cases. Without a base: they are its only change,
+  // as when pcs deletes a constraint by replacing the section. With a base: the cluster's constraints are still those
+  // of the base.
   const isDeliberate =
     base === undefined
       ? request.origin === undefined && changesOnlyDrbdFences(stored, values.cib)
@@ -149,7 +159,10 @@ function keepState(wanted: Element, stored: Element, { request, base }: Facts): 
   return { cib: fences.cib, kept: [...doubtful, ...fences.kept] };
 }
 
-/** The coordinator would add a missing node again at once. @throws ToolError if an edit removes one */
+/**
+ * Adds the cluster's members that the input lacks, as the coordinator would do at once.
+ * @throws ToolError if an edit removes a member
+ */
 function withMembers(wanted: Element, { request, members }: Facts): Element {
   const listed = configuredNodes(wanted).map(({ attributes }) => attributes);
   const missing = members.filter(
@@ -165,6 +178,7 @@ function withMembers(wanted: Element, { request, members }: Facts): Element {
   return updateSection(wanted, "nodes", (nodes) => withChildren(nodes, [...nodes.children, ...added]));
 }
 
+/** The attributes of <cib> that the request changes. */
 function rootChanges(stored: Element, wanted: Element, { kind, origin, source }: CibRequest): Record<string, string> {
   // The coordinator overwrites this stamp, and raises the epoch for it.
   if (kind === "bump") return { "cib-last-written": "now" };

@@ -1,4 +1,5 @@
-// The commands of cibadmin that change the CIB.
+// Turns the commands of cibadmin that change the CIB into requests (request.ts), and carries a request out on a file or
+// on the running cluster.
 
 import { type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
@@ -47,14 +48,16 @@ export async function requestOf(command: ChangeCommand, line: CommandLine): Prom
   if (command === "upgrade") return edit(upgrade);
   if (command === "delete-all" && select !== undefined) return edit((cib) => deleteAt(cib, select(cib)));
   if (command === "delete" && select !== undefined) return edit((cib) => deleteAt(cib, select(cib).slice(0, 1)));
+
   const document = await line.readInput();
   if (command === "patch") return { ...edit((cib) => applyPatch(cib, document)), source: sourceVersion(document) };
   const input = inputInScope(document, target.scope);
   if (command === "create") return edit((cib) => create(cib, input, target));
   if (command === "modify") return edit((cib) => modify(cib, input, target, line.allowCreate));
   if (command !== "replace") return edit((cib) => deleteMatching(cib, input, target));
+
   const origin = document.name === "cib" ? { cib: document, isWhole: input === document, isPiped } : undefined;
-  // Who replaces a single value or constraint means that one, even if an agent wrote it.
+  // Replacing a single value or location counts as an edit, so it takes effect even if an agent wrote that element.
   const kind = input.name === "nvpair" || input.name === "rsc_location" ? "edit" : "replace";
   return { kind, transform: (cib) => replace(cib, input, target), origin, force };
 }

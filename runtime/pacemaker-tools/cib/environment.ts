@@ -7,7 +7,7 @@ import { ToolError } from "../exit-codes.ts";
 
 type Environment = ProcessContext["env"];
 
-/** Pacemaker restricts neither. */
+/** The users to whom Pacemaker applies no ACLs. */
 const PRIVILEGED = ["root", "hacluster"];
 const SHADOW_DIRECTORY = "/var/lib/pacemaker/cib";
 
@@ -20,14 +20,14 @@ function userName(): string {
   }
 }
 
-/** Where crmsh looks for it, too. */
+/** The file of a shadow CIB. crmsh looks for it at the same path. */
 export function shadowPath(name: string, env: Environment): string {
   const directory =
     env["CIB_shadow_dir"] || (PRIVILEGED.includes(userName()) ? SHADOW_DIRECTORY : join(homedir(), ".cib"));
   return `${directory}/shadow.${name}`;
 }
 
-/** Undefined for the running cluster. */
+/** The file that the tools work on; undefined if they work on the running cluster. */
 export function cibFileOf(env: Environment): string | undefined {
   const shadow = env["CIB_shadow"];
   return shadow ? shadowPath(shadow, env) : env["CIB_file"] || undefined;

@@ -22,9 +22,9 @@ export interface Target {
 const describe = ({ name, attributes: { id } }: Element): string => `<${name}${id === undefined ? "" : ` id="${id}"`}>`;
 const notFound = (input: Element) => callFailed("noSuchObject", `There is no ${describe(input)}.`);
 
-/** Without an id, the name is enough. */
-function isNamedBy(one: Element, { name, attributes: { id } }: Element): boolean {
-  return one.name === name && (id === undefined || one.attributes["id"] === id);
+/** Whether an element has the name and the id of the input. An input without an id matches by name alone. */
+function isNamedBy(candidate: Element, { name, attributes: { id } }: Element): boolean {
+  return candidate.name === name && (id === undefined || candidate.attributes["id"] === id);
 }
 
 function firstMatch(cib: Element, select: Selector): Position {
@@ -37,7 +37,7 @@ function appended(parent: Element, child: Element): Element {
   return withChildren(parent, [...parent.children, child]);
 }
 
-/** Creates a missing section. */
+/** Updates the section that the scope names, and creates it if it is missing. */
 function updateSection(cib: Element, scope: Target["scope"], update: (section: Element) => Element): Element {
   const path = scope.map((name) => element(name));
   return editBelow(cib, path, update);
@@ -51,7 +51,7 @@ export function inputInScope(input: Element, scope: Target["scope"]): Element {
   return elementOf(input, position);
 }
 
-/** A section stands for its children. */
+/** The elements to create or delete: the input itself, or its children if it is the scope's section. */
 function itemsOf(input: Element, { scope }: Target): readonly Element[] {
   return input.name === scope.at(-1) ? input.children : [input];
 }
@@ -72,7 +72,7 @@ export function create(cib: Element, input: Element, target: Target): Element {
 export function modify(cib: Element, input: Element, { scope, select }: Target, allowCreate: boolean): Element {
   const update = (root: Element): Element => {
     const found = findFirst(root, [], (part) => sameKey(part, input));
-    if (found !== undefined) return updateAt(root, found, (one) => merge(one, input));
+    if (found !== undefined) return updateAt(root, found, (match) => merge(match, input));
     if (!allowCreate) throw notFound(input);
     return appended(root, input);
   };
@@ -106,17 +106,20 @@ function incremented(name: string, value: string, old = "0"): string | undefined
 export function replace(cib: Element, input: Element, { scope, select }: Target): Element {
   const section = findSection(cib, scope);
   const found =
-    select === undefined ? section && findFirst(cib, section, (one) => isNamedBy(one, input)) : firstMatch(cib, select);
+    select === undefined
+      ? section && findFirst(cib, section, (candidate) => isNamedBy(candidate, input))
+      : firstMatch(cib, select);
   if (found === undefined) throw notFound(input);
   return updateAt(cib, found, () => input);
 }
 
-/** Deletes the first element that has the name and all attributes of the input. That none does is no error. */
+/** Deletes the first element that has the name and all attributes of the input. It is no error if nothing matches. */
 export function deleteMatching(cib: Element, input: Element, target: Target): Element {
   const items = itemsOf(input, target).filter((item) => !isComment(item));
   return items.reduce((now, { name, attributes }) => {
-    const matches = (one: Element): boolean =>
-      one.name === name && Object.entries(attributes).every(([key, value]) => one.attributes[key] === value);
+    const matches = (candidate: Element): boolean =>
+      candidate.name === name &&
+      Object.entries(attributes).every(([key, value]) => candidate.attributes[key] === value);
     const section = findSection(now, target.scope);
     const found = section && findFirst(now, section, matches);
     return found === undefined ? now : deleteAt(now, [found]);

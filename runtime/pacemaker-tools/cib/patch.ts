@@ -1,7 +1,8 @@
 // Writes and applies patch sets as Pacemaker's tools exchange them: <diff format="2">. Source: the behaviour of
 // crm_diff and cibadmin 2.1.5.
 //
-// Unlike the cluster's own (kernel/cib/patchset.ts), these may meet a document that has changed since they were made.
+// Unlike the cluster's internal patch sets (kernel/cib/patchset.ts), these may be applied to a document that has
+// changed since they were made.
 
 import { patchsetToXml } from "../../formats/diff.ts";
 import { formatXml } from "../../formats/xml.ts";
@@ -22,21 +23,23 @@ const NO_VERSION = { admin_epoch: undefined, epoch: undefined, num_updates: unde
 /** The step of a path that names a comment. The change's position says which. */
 const COMMENT = "comment";
 
-/** Undefined if the documents are equal. */
+/** The patch set that turns `original` into `changed`; undefined if the documents are equal. */
 export function createPatch(original: Element, changed: Element, withVersions: boolean): Element | undefined {
   const [before, after] = withVersions
     ? [original, changed]
     : [withAttributes(original, NO_VERSION), withAttributes(changed, NO_VERSION)];
   const all = diffElements(before, after).flatMap((change) => withoutCommentMove(change, before, after));
   if (all.length === 0) return undefined;
+
   const deletesComment = (change: CibChange): change is Extract<CibChange, { operation: "delete" }> =>
     change.operation === "delete" && isComment(elementAt(before, change.path) ?? before);
-  // These go first and from the end, so that no position has shifted when its turn comes.
+  // Comments are deleted by position. Delete them first, and from the end, so that no position shifts before its turn.
   const comments = all
     .filter(deletesComment)
     .sort((a, b) => b.position - a.position)
     .map((change) => ({ ...change, path: [...change.path.slice(0, -1), { name: COMMENT }] }));
   const changes = [...comments, ...all.filter((change) => !deletesComment(change))];
+
   const patch = patchsetToXml({ source: versionOf(original), target: versionOf(changed), changes }, changed);
   const adapted = mapChildren(patch, (change) => {
     const { operation, path, position } = change.attributes;
@@ -48,7 +51,7 @@ export function createPatch(original: Element, changed: Element, withVersions: b
   return filterChildren(adapted, ({ name }) => withVersions || name !== "version");
 }
 
-/** No path names a comment, so it is deleted and created again. */
+/** Turns the move of a comment into a deletion and a creation, because a path cannot identify a comment. */
 function withoutCommentMove(change: CibChange, before: Element, after: Element): CibChange[] {
   const moved = change.operation === "move" ? elementAt(after, change.path) : undefined;
   if (change.operation !== "move" || moved === undefined || !isComment(moved)) return [change];
@@ -65,7 +68,7 @@ const NOT_DIGESTED = Object.fromEntries(STAMPS.map((name) => [name, undefined]))
 
 /** The `digest` of a patch set that leads to this document. */
 export function patchDigest(document: Element): string {
-  const filtered = (one: Element): Element => mapChildren(withAttributes(one, NOT_DIGESTED), filtered);
+  const filtered = (element: Element): Element => mapChildren(withAttributes(element, NOT_DIGESTED), filtered);
   const text = formatXml(filtered(document)).replace(/<!--.*?-->|'/gs, (found) => (found === "'" ? "&apos;" : found));
   return md5Hex(text);
 }
@@ -89,8 +92,9 @@ interface Placement {
 }
 
 /**
- * Deletions and attribute changes come first, then creations and moves by position. Checks no version. @throws
- * ToolError
+ * Applies a patch set: first deletions and changes of attributes, then creations and moves, by position. It does not
+ * check the version.
+ * @throws ToolError
  */
 export function applyPatch(document: Element, patch: Element): Element {
   if (patch.name !== "diff" || patch.attributes["format"] !== "2")
@@ -98,19 +102,20 @@ export function applyPatch(document: Element, patch: Element): Element {
   const changes = childrenNamed(patch, "change");
   let result = document;
   for (const change of changes) result = applyInPlace(result, change);
-  // From the deepest, so that an element moves with all its children.
+
+  // Fill the deepest parents first, so that an element moves with all its children.
   const byDepth = changes.toSorted((a, b) => pathOf(b).length - pathOf(a).length);
   const parents = new Set(byDepth.map(parentOfPlacement).filter((parent) => parent !== undefined));
   for (const parent of parents) {
     const placements: Placement[] = [];
-    for (const change of changes.filter((one) => parentOfPlacement(one) === parent)) {
+    for (const change of changes.filter((candidate) => parentOfPlacement(candidate) === parent)) {
       const moved = change.attributes["operation"] === "move" ? requirePath(result, pathOf(change)) : undefined;
       const child = moved === undefined ? change.children[0] : elementOf(result, moved);
       if (child === undefined) throw callFailed("error", `A change creates nothing in ${parent}.`);
       if (moved !== undefined) result = removeAt(result, [moved]);
       placements.push({ position: positionOf(change) ?? Number.MAX_SAFE_INTEGER, child });
     }
-    result = updateAt(result, requirePath(result, parent), (one) => place(one, placements));
+    result = updateAt(result, requirePath(result, parent), (target) => place(target, placements));
   }
   return result;
 }
@@ -139,14 +144,17 @@ function applyInPlace(document: Element, change: Element): Element {
   const { operation } = change.attributes;
   if (operation === "create" || operation === "move") return document;
   if (operation === "modify")
-    return updateAt(document, requirePath(document, pathOf(change)), (one) => modified(one, change));
+    return updateAt(document, requirePath(document, pathOf(change)), (target) => modified(target, change));
   if (operation !== "delete") throw callFailed("error", `A change has the unknown operation "${operation ?? ""}".`);
   const found = findPath(document, pathOf(change), positionOf(change));
   if (found?.length === 0) throw callFailed("error", "The whole document cannot be deleted.");
   return found === undefined ? document : removeAt(document, [found]);
 }
 
-/** Pacemaker copies all attributes of <change-result>, which reverts a concurrent change of another one. */
+/**
+ * Applies a change of attributes. It sets only the listed attributes. Pacemaker copies all of <change-result>, which
+ * reverts a concurrent change of another attribute.
+ */
 function modified(target: Element, change: Element): Element {
   const [result] = childNamed(change, "change-result")?.children ?? [];
   const list = childrenNamed(childNamed(change, "change-list"), "change-attr");

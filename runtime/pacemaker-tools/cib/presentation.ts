@@ -14,7 +14,7 @@ import { findFirst } from "./tree.ts";
 
 const OPTIONS = element("cluster_property_set", { id: "cib-bootstrap-options" });
 const CLUSTER_NAME = "cluster-name";
-/** They replace stored values, which an imported CIB has. */
+/** The properties that describe the cluster software. They hide stored values, which an imported CIB may have. */
 const SOFTWARE: Readonly<Record<string, string>> = {
   "dc-version": `${PACEMAKER_VERSION}-systole`,
   "cluster-infrastructure": "systole",
@@ -25,7 +25,9 @@ const isSoftware = (pair: Element): boolean => Object.hasOwn(SOFTWARE, nameOf(pa
 
 export function updateSection(cib: Element, name: string, update: (section: Element) => Element): Element {
   return mapChildren(cib, (top) =>
-    top.name === "configuration" ? mapChildren(top, (one) => (one.name === name ? update(one) : one)) : top,
+    top.name === "configuration"
+      ? mapChildren(top, (section) => (section.name === name ? update(section) : section))
+      : top,
   );
 }
 
@@ -55,34 +57,36 @@ type PairTest = (pair: Element) => boolean;
 const isClusterRecord: PairTest = (pair) => safetyKindOf("cluster", nameOf(pair)) !== undefined;
 const isNodeRecord: PairTest = (pair) => safetyKindOf("node", nameOf(pair)) !== undefined;
 
-/** Also removes the sets that held nothing else. */
+/** Removes the matching pairs from the owner's sets, and the sets that held nothing else. */
 function withoutPairs(owner: Element, isHidden: PairTest): Element {
   const shown = filterChildren(owner, ({ children }) => children.length === 0 || !children.every(isHidden));
   return mapChildren(shown, (set) => filterChildren(set, (pair) => !isHidden(pair)));
 }
 
+/** Hides the `systole-*` records that the cluster keeps among its properties and node attributes. */
 export function withoutRecords(cib: Element): Element {
   const bare = updateSection(cib, "crm_config", (section) => withoutPairs(section, isClusterRecord));
   return updateSection(bare, "nodes", (nodes) => mapChildren(nodes, (node) => withoutPairs(node, isNodeRecord)));
 }
 
 /**
- * Spells the types of Systole's fence devices as front ends accept them. The history must agree, or a simulation would
- * restart the devices.
+ * Spells the types of Systole's fence devices as pcs and crmsh accept them (agents/device-names.ts). It also changes
+ * the operation history, or a simulation would restart the devices.
  */
-export function withFrontEndDeviceTypes(one: Element): Element {
-  const { class: kind, type = "" } = one.attributes;
+export function withFrontEndDeviceTypes(root: Element): Element {
+  const { class: kind, type = "" } = root.attributes;
   const plugin = kind === "stonith" ? pluginOfDevice(type) : undefined;
-  if (plugin !== undefined) return withAttributes(one, { type: deviceName(plugin) });
-  return kind === undefined ? mapChildren(one, withFrontEndDeviceTypes) : one;
+  if (plugin !== undefined) return withAttributes(root, { type: deviceName(plugin) });
+  return kind === undefined ? mapChildren(root, withFrontEndDeviceTypes) : root;
 }
 
 /**
- * The reverse of the above: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps
- * its place.
+ * Converts an edited CIB back to the stored form: restores what was hidden from `stored`, and removes what was added
+ * only for display. Unchanged elements keep their positions.
  */
 export function toStored(wanted: Element, stored: Element, clusterName: string): Element {
-  // Rules see only a stored name.
+  // The cluster's name is normally only shown. It is stored once a rule refers to it, because rules read the stored
+  // CIB.
   const isNameUsed = findFirst(wanted, [], ({ attributes }) =>
     /^#(cluster|site)-name$/.test(attributes["attribute"] ?? ""),
   );
@@ -98,7 +102,7 @@ export function toStored(wanted: Element, stored: Element, clusterName: string):
       const present = configSection(stored, "crm_config");
       const bare = withoutPairs(section, isShownOnly);
       const wasEmpty = (set: Element): boolean =>
-        sameKey(set, OPTIONS) && set.children.length === 0 && section.children.some((one) => sameKey(one, set));
+        sameKey(set, OPTIONS) && set.children.length === 0 && section.children.some((shown) => sameKey(shown, set));
       const restored = withPairsOf(bare, present, isHidden);
       return withChildren(restored, reinserted(restored.children, present?.children ?? [], wasEmpty));
     },
@@ -117,7 +121,7 @@ function withPairsOf(owner: Element, present: Element | undefined, isHidden: Pai
   const presentSets = present?.children ?? [];
   const hidden = presentSets.map((set) => filterChildren(set, isHidden));
   const sets = reinserted(owner.children, hidden, ({ children }) => children.length > 0).map((set) => {
-    const pairs = presentSets.find((one) => sameKey(one, set))?.children ?? [];
+    const pairs = presentSets.find((candidate) => sameKey(candidate, set))?.children ?? [];
     return withChildren(set, reinserted(set.children, pairs, isHidden));
   });
   return withChildren(owner, sets);
@@ -131,10 +135,10 @@ function reinserted(
 ): Element[] {
   const result = [...children];
   let next = 0;
-  for (const one of original) {
-    const at = result.findIndex((child) => sameKey(child, one));
+  for (const candidate of original) {
+    const at = result.findIndex((child) => sameKey(child, candidate));
     if (at >= 0) next = at + 1;
-    else if (isChosen(one)) result.splice(next++, 0, one);
+    else if (isChosen(candidate)) result.splice(next++, 0, candidate);
   }
   return result;
 }

@@ -20,14 +20,20 @@ export interface CibRequest {
   readonly kind: "edit" | "replace" | "erase" | "bump";
   /** May be called again with a newer CIB. @throws ToolError */
   readonly transform: (cib: Element) => Element;
-  /** The whole CIB that a replacement comes from. */
+  /**
+   * The <cib> document that a replacement was taken from. `isWhole`: all of it is the replacement, not just a section.
+   * `isPiped`: it came from the standard input.
+   */
   readonly origin?: { readonly cib: Element; readonly isWhole: boolean; readonly isPiped: boolean } | undefined;
   /** The version that a patch set was made for. */
   readonly source?: CibVersion | undefined;
   readonly force: boolean;
 }
 
-/** @throws ToolError if the result has errors that `before` does not have */
+/**
+ * Applies the request's transformation.
+ * @throws ToolError if the result has errors that `before` does not have
+ */
 export function transformed(before: Element, { transform }: CibRequest): Element {
   const after = mapChildren(transform(before), (child) =>
     child.name === "configuration" ? renumberComments(child) : withoutComments(child),
@@ -45,7 +51,7 @@ export function requireNoNewErrors(before: Element, after: Element): void {
   if (added.length > 0) throw callFailed("invalidConfiguration", ...added.map(problemText));
 }
 
-/** Pacemaker's schemas require the sections, and its tools should be able to read the result. */
+/** The errors of a CIB. A missing section counts as an error, because Pacemaker's tools could not read such a CIB. */
 function schemaErrors(cib: Element): Diagnostic[] {
   return validateCib(withStoredDeviceType(cib)).filter(
     ({ severity, code }) => severity === "error" || code === "missing-section",

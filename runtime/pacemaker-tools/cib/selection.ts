@@ -46,11 +46,11 @@ export interface QueryFormat {
 
 export function formatMatches(cib: Element, matches: readonly Position[], format: QueryFormat): string {
   // A comment stands for its parent.
-  const found = matches.map((position) => lineage(cib, position).filter((one) => !isComment(one)));
+  const found = matches.map((position) => lineage(cib, position).filter((part) => !isComment(part)));
   if (format.asPaths) return found.map((line) => `${formatPath(line.slice(1).map(stepOf))}\n`).join("");
   const elements = found
     .map((line) => line.at(-1) ?? cib)
-    .map((one) => (format.withoutChildren ? { ...one, children: [] } : one));
+    .map((match) => (format.withoutChildren ? { ...match, children: [] } : match));
   const [only] = elements;
   return indentedXml(only !== undefined && elements.length === 1 ? only : element("xpath-query", {}, elements));
 }

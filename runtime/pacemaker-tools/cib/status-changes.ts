@@ -1,5 +1,5 @@
-// Translates an edit of the status section into requests. The cluster maintains that section, so only transient
-// attributes and tickets can be set.
+// Translates cibadmin's edit of the status section into the changes that the cluster accepts. The cluster maintains
+// that section, so an operator can only set transient attributes and tickets, and delete the state of an absent node.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -21,26 +21,31 @@ export interface AttributeChange {
 }
 
 export interface StatusChanges {
-  /** These go to the attribute service, which would overwrite a direct edit. */
+  /** Changes of transient attributes. They are sent to the attribute service, which would overwrite a direct edit. */
   readonly attributes: readonly AttributeChange[];
   readonly edits: readonly CibEdit[];
 }
 
 const refusal = (text: string) => callFailed("insufficientPrivileges", `${text} Nothing was changed.`);
 
-/** @throws ToolError for a change of anything else */
+/**
+ * Compares the status sections of two CIBs.
+ * @throws ToolError for a change that only the cluster may make
+ */
 export function statusChanges(before: Element, after: Element): StatusChanges {
   if (sameElement(statusOf(before), statusOf(after))) return { attributes: [], edits: [] };
   const unknown = statusOf(after).children.find(
-    (one) => one.name !== "tickets" && (one.name !== "node_state" || !nodeState(before, one.attributes["id"] ?? "")),
+    (child) =>
+      child.name !== "tickets" && (child.name !== "node_state" || !nodeState(before, child.attributes["id"] ?? "")),
   );
   if (unknown !== undefined) throw refusal(`Only the cluster adds a <${unknown.name}> to the status section.`);
+
   const attributes: AttributeChange[] = [];
   const edits = ticketEdits(before, after);
   for (const state of nodeStates(before)) {
     const { id = "", uname: node = id, in_ccm: isMember } = state.attributes;
     const wanted = nodeState(after, id);
-    // The coordinator allows that only for a node that is known to run nothing.
+    // The state of an absent node is deleted. The coordinator accepts that only if the node is known to run nothing.
     if (wanted === undefined && isMember !== "true") edits.push({ edit: "delete", path: nodeStatePath(id) });
     else {
       requireSameState(node, state, wanted);
@@ -51,7 +56,7 @@ export function statusChanges(before: Element, after: Element): StatusChanges {
   return { attributes, edits };
 }
 
-/** The CIB as it will be when the attribute service has written them. */
+/** The CIB as it will be when the attribute service has written the changes. */
 export function withAttributeChanges(cib: Element, changes: readonly AttributeChange[]): Element {
   return changes.reduce((now, { nodeId, name, value }) => {
     const edit = attributeEdit(now, nodeId, name, value);
@@ -83,15 +88,18 @@ function changedValues(present: readonly Element[], wanted: readonly Element[]):
     .map((name) => [name, after.get(name) ?? null]);
 }
 
-/** One edit for each ticket, because a change of the status is not checked against concurrent ones. */
+/**
+ * Edits only the tickets that the operator has changed, one by one. A change of the status is not checked for
+ * conflicts, so replacing all tickets could undo a concurrent change.
+ */
 function ticketEdits(before: Element, after: Element): CibEdit[] {
   const ticketsOf = (cib: Element): Element => childNamed(statusOf(cib), "tickets") ?? element("tickets");
   const present = ticketsOf(before);
   const wanted = ticketsOf(after);
-  const counterpart = (tickets: Element, one: Element) => childNamed(tickets, one.name, one.attributes["id"]);
+  const counterpart = (tickets: Element, ticket: Element) => childNamed(tickets, ticket.name, ticket.attributes["id"]);
 
-  // A copy of the CIB has the records of its time. A ticket that still matches them was not edited, and must not be
-  // rolled back.
+  // A saved CIB also holds each ticket's history at that time (model/records/ticket-record.ts). A ticket that still
+  // matches that history was not edited, and must not be rolled back.
   const records = recordsIn(statusOf(after));
   const states = statesIn(statusOf(after));
   const isEdited = ({ attributes: { id = "" } }: Element) => {
@@ -101,10 +109,10 @@ function ticketEdits(before: Element, after: Element): CibEdit[] {
 
   return [
     ...present.children
-      .filter((one) => counterpart(wanted, one) === undefined && isEdited(one))
-      .map((one): CibEdit => ({ edit: "delete", path: [...TICKETS, stepOf(one)] })),
+      .filter((ticket) => counterpart(wanted, ticket) === undefined && isEdited(ticket))
+      .map((ticket): CibEdit => ({ edit: "delete", path: [...TICKETS, stepOf(ticket)] })),
     ...wanted.children
-      .filter((one) => !sameElement(one, counterpart(present, one) ?? present) && isEdited(one))
-      .map((one): CibEdit => ({ edit: "put", parent: TICKETS, element: one })),
+      .filter((ticket) => !sameElement(ticket, counterpart(present, ticket) ?? present) && isEdited(ticket))
+      .map((ticket): CibEdit => ({ edit: "put", parent: TICKETS, element: ticket })),
   ];
 }

@@ -27,7 +27,7 @@ export function updateAt(root: Element, [index, ...rest]: Position, update: (fou
   return child === undefined ? root : withChildren(root, root.children.with(index, updateAt(child, rest, update)));
 }
 
-/** The root itself stays. */
+/** Removes the elements at these positions. The position of the root is ignored. */
 export function removeAt(root: Element, positions: readonly Position[]): Element {
   const below = new Map<number, Position[]>();
   for (const [index, ...rest] of positions) if (index !== undefined) append(below, index, rest);
@@ -41,9 +41,9 @@ export function removeAt(root: Element, positions: readonly Position[]): Element
 
 /** The first match in document order, at or below `start`. */
 export function findFirst(root: Element, start: Position, matches: (one: Element) => boolean): Position | undefined {
-  const search = (one: Element): number[] | undefined => {
-    if (matches(one)) return [];
-    for (const [index, child] of one.children.entries()) {
+  const search = (element: Element): number[] | undefined => {
+    if (matches(element)) return [];
+    for (const [index, child] of element.children.entries()) {
       const found = search(child);
       if (found !== undefined) return [index, ...found];
     }
@@ -53,7 +53,7 @@ export function findFirst(root: Element, start: Position, matches: (one: Element
   return found && [...start, ...found];
 }
 
-/** Gives each comment the id that parsing would give it. Comments from two documents may have the same. */
+/** Gives each comment the id that parsing would give it. Comments from two documents may have the same id. */
 export function renumberComments(parent: Element): Element {
   if (parent.children.length === 0) return parent;
   const comments: Element[] = [];

@@ -1,5 +1,5 @@
-// Type declarations for the used part of the xpath package (see "paths" in tsconfig.json). Its own would add a
-// browser's globals to the whole program.
+// Declares the part of the xpath package that is used (see "paths" in tsconfig.json). The package's own declarations
+// would add a browser's globals to the whole program.
 
 declare const xpath: {
   /** Throws an Error for an invalid expression. `select` also throws if the result is no node set. */

@@ -18,7 +18,7 @@ class DomNode {
   readonly nodeName: string;
   readonly localName: string;
   readonly nodeValue: string | null;
-  /** Of the element, also for one of its attributes. */
+  /** The position of the element in the CIB. An attribute has the position of its element. */
   readonly position: Position;
   readonly ownerDocument: DomNode | null;
   readonly order: number;
@@ -55,20 +55,21 @@ class DomNode {
   }
 }
 
-function toDom(document: DomNode, one: Element, position: Position): DomNode {
-  const comment = commentText(one);
+function toDom(document: DomNode, element: Element, position: Position): DomNode {
+  const comment = commentText(element);
   if (comment !== undefined) return new DomNode(document, NODE_TYPE.comment, "#comment", comment, position);
-  const node = new DomNode(document, NODE_TYPE.element, one.name, null, position);
-  const attributes = Object.entries(one.attributes).map(([name, value]) =>
+  const node = new DomNode(document, NODE_TYPE.element, element.name, null, position);
+  const attributes = Object.entries(element.attributes).map(([name, value]) =>
     Object.assign(new DomNode(document, NODE_TYPE.attribute, name, value, position), { ownerElement: node }),
   );
   node.attributes = { length: attributes.length, item: (index) => attributes[index] };
-  for (const [index, child] of one.children.entries()) node.append(toDom(document, child, [...position, index]));
+  for (const [index, child] of element.children.entries()) node.append(toDom(document, child, [...position, index]));
   return node;
 }
 
 /**
- * In document order. As in Pacemaker, an attribute stands for its element, and the document for the root.
+ * The positions of the matches, in document order. As in Pacemaker, an attribute stands for its element, and the
+ * document for the root.
  * @throws ToolError if the expression is invalid, or its result is no set of nodes
  */
 export function selectByXpath(root: Element, expression: string): Position[] {

@@ -1,5 +1,5 @@
-// The keys of Corosync's configuration map that have a counterpart in Systole. The parameters of its token protocol
-// have none.
+// The keys that corosync-cmapctl shows: the part of Corosync's configuration map that has a counterpart in Systole. The
+// tuning parameters of Corosync's token protocol are left out.
 
 import { compareText } from "../../model/values/text.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";

@@ -33,7 +33,7 @@ export function formatLinks(report: StatusReport, links: readonly number[], isBr
   const blocks = links.map((link) => {
     const states = report.nodes.map(({ id }) => {
       if (id === report.node.id) return { id, text: "localhost", brief: "n" };
-      const peer = report.transport.peers.find((one) => one.id === id);
+      const peer = report.transport.peers.find((candidate) => candidate.id === id);
       const isUp = peer !== undefined && isConnected(report, peer, link);
       return isUp ? { id, text: "connected", brief: "3" } : { id, text: "disconnected", brief: "1" };
     });
@@ -47,13 +47,13 @@ export function formatLinks(report: StatusReport, links: readonly number[], isBr
 
 /** `-n`: the reachable nodes. */
 export function formatPeers(report: StatusReport): string {
-  const own = addressesOf(report, report.node.id);
+  const localAddresses = addressesOf(report, report.node.id);
   const blocks = report.transport.peers
     .filter((peer) => isMember(report, peer))
     .map((peer) => {
       const lines = addressesOf(report, peer.id).map((address, link) => {
         const state = isConnected(report, peer, link) ? "enabled connected" : "enabled";
-        return `   LINK: ${link} udp (${own[link]}->${address}) ${state}\n`;
+        return `   LINK: ${link} udp (${localAddresses[link]}->${address}) ${state}\n`;
       });
       return `nodeid: ${peer.id} reachable\n${lines.join("")}\n`;
     });

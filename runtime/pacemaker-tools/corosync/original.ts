@@ -1,5 +1,5 @@
-// Leaves a call to Corosync's own program wherever Corosync may be in charge. Agents find our programs first in their
-// PATH.
+// Defines the emulations of Corosync's tools. A call is passed on to Corosync's real program if Corosync is the
+// backend, or if no node responds. That is needed because agents find the emulations first in their PATH.
 
 import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
@@ -8,11 +8,11 @@ import type { ToolContext } from "../context.ts";
 import { exitCode } from "../exit-codes.ts";
 import { defineTool, type Tool, type ToolDefinition } from "../tool.ts";
 
-/** The first is where our package diverts it to. */
+/** Where to look for the real program. The package systole-pacemaker-tools diverts it to the first directory. */
 const DIRECTORIES = ["/usr/lib/systole-pacemaker-tools/original", "/usr/sbin", "/usr/local/sbin"];
 const ELF_MAGIC = "\x7fELF";
 
-/** Our stand-ins are scripts. */
+/** Tells Corosync's real program, an ELF file, from the emulation, which is a script. */
 function isBinary(path: string): boolean {
   if (!existsSync(path)) return false;
   const start = Buffer.alloc(ELF_MAGIC.length);
@@ -25,7 +25,7 @@ function isBinary(path: string): boolean {
   return start.toString("latin1") === ELF_MAGIC;
 }
 
-/** Undefined if no node responds. */
+/** The name of the local node's backend; undefined if the node does not respond. */
 async function transportOf(context: ToolContext): Promise<string | undefined> {
   try {
     return (await (await context.localNode()).report()).transport.name;
@@ -43,7 +43,10 @@ function runProgram(path: string, args: readonly string[], context: ToolContext)
   return new Promise((resolve) => child.on("close", (code) => resolve(code !== null && code >= 0 ? code : 1)));
 }
 
-/** Corosync's programs exit with 1 for every error; 2 means "not quorate". */
+/**
+ * Like `defineTool`, but prefers the real program as described above, and uses Corosync's exit codes: 1 for every
+ * error, and 2 for "not quorate".
+ */
 export function defineCorosyncTool<Name extends string>(definition: ToolDefinition<Name>): Tool {
   const tool = defineTool(definition);
   return (name, args) => ({

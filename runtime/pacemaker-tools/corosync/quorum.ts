@@ -6,7 +6,7 @@ import { ToolError } from "../exit-codes.ts";
 import { addressesOf } from "./links.ts";
 
 export interface QuorumFormat {
-  /** The column Qdevice is always there. */
+  /** Show the column Qdevice even if there is no arbiter. */
   readonly isParsable: boolean;
   readonly isHexadecimal: boolean;
   readonly names: "name" | "address" | "all-addresses";
@@ -21,8 +21,8 @@ function standingOf({ standing }: StatusReport): Standing {
 }
 
 /**
- * Undefined without an arbiter. It backs a partition that has quorum, and half of the votes have that only with its
- * vote.
+ * The arbiter as a quorum device; undefined without an arbiter. Its vote counts if the partition has quorum and either
+ * reaches the arbiter, or has at most half of the votes, and so must owe its quorum to the arbiter.
  */
 function arbiterOf(report: StatusReport): { readonly isAlive: boolean; readonly votes: number } | undefined {
   if (report.arbiter?.votes !== true) return undefined;
@@ -81,6 +81,7 @@ export function formatMembers(report: StatusReport, format: QuorumFormat): strin
     const cells = format.isParsable || arbiter !== undefined ? [id, votes, device] : [id, votes];
     return `${cells.map((cell) => `${cell}`.padStart(10)).join(" ")} ${name}\n`;
   };
+  // Corosync's flags: NR not registered, (N)A (not) alive, (N)V (not) voting, NMW no "master wins".
   const device = arbiter === undefined ? "NR" : `${arbiter.isAlive ? "A" : "NA"},${arbiter.votes > 0 ? "V" : "NV"},NMW`;
   const members = standingOf(report).view.members.map(({ id }) => {
     const { name = `${id}`, votes = 0 } = report.nodes.find((node) => node.id === id) ?? {};

@@ -1,9 +1,9 @@
-// Answers a fence request of dlm_controld. DLM releases the locks of the failed node when this returns, so it returns
-// only for an observed fence.
+// Decides how dlm_stonith answers a fence request of dlm_controld, the daemon of the distributed lock manager (DLM).
+// DLM releases the locks of the failed node when dlm_stonith returns, so it may return only for an observed fence.
 //
 // The cluster loses a node at the same moment as DLM, and fences it by itself, with the delays that decide a fence
-// race. So this waits, and requests a fence only if the cluster does not. It never gives up: after a failure, DLM would
-// block its file systems until "dlm_tool fence_ack".
+// race. So dlm_stonith waits, and requests a fence only if the cluster does not. It never gives up: after a failure,
+// DLM would block its file systems until "dlm_tool fence_ack".
 
 import type { CorosyncNode } from "../../../sdk/corosync.ts";
 import { fulfils } from "../../client/nodes/fence-outcome.ts";
@@ -15,30 +15,35 @@ import type { FenceRecord } from "../../services/fencer/types.ts";
 import { addressesOf } from "../corosync/links.ts";
 import { completedEpochMs } from "./events.ts";
 
-/** Time for the cluster to notice the loss that Corosync has reported to both. Also the pause between two requests. */
+/** Time for the cluster to notice the loss that Corosync has reported to DLM. Also the pause between two requests. */
 const NOTICE_MS = 15_000;
 /** Time for the cluster's own fence to begin, and for a fence race to be decided. In maintenance it never begins. */
 const LOST_MS = 60_000;
 /** Time for the cluster to start DLM on a machine that has rebooted by itself. dlm_controld then ends its request. */
 const REJOIN_MS = 120_000;
 /**
- * Records have the coordinator's time. One that appears during the wait is allowed this much; an older one is history
- * that this node has only now learned.
+ * The tolerance when a fence record, which has the coordinator's time, is compared with DLM's time of the failure. It
+ * applies only to a record that appears during the wait. A record that is older still is an earlier fence, of which
+ * this node has only just learned.
  */
 const MAX_CLOCK_SKEW_MS = 60_000;
 
-/** Corosync's ids need not be the cluster's. Like the backend, this matches by name, or else by address. */
+/**
+ * The name of the node with this id in Corosync; undefined unless exactly one matches. Corosync's ids need not be the
+ * cluster's, so nodes are matched by name, or else by address, as the Corosync backend does.
+ */
 export function nodeOfCorosyncId(
   report: StatusReport,
   listed: readonly CorosyncNode[],
   id: number,
 ): string | undefined {
   const { name, addresses = [] } = listed.find((node) => node.id === id) ?? {};
-  const isNamed = (node: string) => listed.some((one) => sameText(one.name, node));
+  const isNamed = (node: string) => listed.some((entry) => sameText(entry.name, node));
   const byName = report.nodes.filter((node) => sameText(name, node.name));
   const byAddress = report.nodes.filter(
     (node) =>
-      !isNamed(node.name) && [node.name, ...addressesOf(report, node.id)].some((one) => addresses.includes(one)),
+      !isNamed(node.name) &&
+      [node.name, ...addressesOf(report, node.id)].some((address) => addresses.includes(address)),
   );
   const [found, other] = byName.length > 0 ? byName : byAddress;
   return other === undefined ? found?.name : undefined;
@@ -65,9 +70,10 @@ export class DlmFence {
     const earlier = this.#earlier;
     const isLater = (record: FenceRecord) =>
       completedEpochMs(record) + (earlier.has(record.epochMs) ? 0 : MAX_CLOCK_SKEW_MS) >= this.#failedEpochMs;
-    // An earlier fence says nothing about a node that is unaccounted for, whatever the clocks say.
+    // While the node is lost and awaits a fence, no record counts, whatever its time.
     const isLost = this.#isLost(report);
     if (!isLost && fences.some(isLater)) return "fenced";
+
     if (isLost !== this.#wasLost) this.#requestAtMs = nowMs + (isLost ? LOST_MS : REJOIN_MS);
     this.#wasLost = isLost;
     if (report.standing?.quorate !== true || nowMs < this.#requestAtMs) return "wait";
@@ -75,7 +81,7 @@ export class DlmFence {
     return "request";
   }
 
-  /** The cluster is going to fence the node. */
+  /** Whether the node has left without being recorded as down, so that the cluster is going to fence it. */
   #isLost({ nodes, standing, cib }: StatusReport): boolean {
     const id = nodes.find(({ name }) => name === this.#node)?.id;
     const state = nodeState(cib, `${id}`);

@@ -7,8 +7,8 @@ import { sameText } from "../../model/values/text.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 
 /**
- * An attribute of <status> that lists the records which a cleanup has hidden. The fencer keeps them: it needs them to
- * finish a reboot after a takeover, and each node would send its copy again.
+ * An attribute of <status> that lists the fence records which `stonith_admin --cleanup` has hidden. They cannot be
+ * deleted: a new coordinator needs them to finish a reboot, and each node would send its copy again.
  */
 const CLEARED = "systole-cleared-fences";
 /** Pacemaker's number for an operation that is being executed. */
@@ -54,8 +54,8 @@ const ACTIONS = { off: "turning off", on: "unfencing", reboot: "reboot" } as con
 const STATES = { done: "successful", failed: "failed", pending: "pending" } as const;
 
 /**
- * The detailed form. `all` is the result of `fenceEvents` if the whole history is shown; without it the record is the
- * last of its kind.
+ * The detailed text of a record. If the whole history is shown, `all` is the result of `fenceEvents`. Without `all`,
+ * the record is labelled as the last of its kind, such as "last-successful".
  */
 export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[]): string {
   const { action, target, state, by } = record;
@@ -86,7 +86,7 @@ function outcomeText({ state, text }: FenceRecord): string {
 }
 
 function retryText(record: FenceRecord, all: readonly FenceRecord[] | undefined): string {
-  const later = all?.slice(0, all.indexOf(record)).find((one) => supersedes(one, record));
+  const later = all?.slice(0, all.indexOf(record)).find((newer) => supersedes(newer, record));
   return later === undefined ? "" : ` (a later attempt from ${later.by ?? "some node"} succeeded)`;
 }
 

@@ -7,7 +7,7 @@ import { addLevelEdits, refusedDevice, removeLevelEdits, TOPOLOGY } from "../../
 import { type EditResult, freshId, plan, stepTo } from "../../model/edits/plan.ts";
 import { levelGap } from "../../services/fence-coverage.ts";
 
-/** Undefined for a node name. */
+/** The attributes of a <fencing-level> for a pattern or an attribute target; undefined for a node name. */
 function selectorOf(target: string): Readonly<Record<string, string>> | undefined {
   const [, attribute, value = ""] = /^([^=]*)=(.*)$/s.exec(target) ?? [];
   if (attribute !== undefined) return { "target-attribute": attribute, "target-value": value };
@@ -26,7 +26,7 @@ export function registerLevel(cib: Element, target: string, index: string, ids: 
     const problem = levelGap(cib, target, ids)?.text;
     return problem === undefined ? addLevelEdits(cib, target, index, ids) : { refused: problem, code: "level" };
   }
-  const refusal = ids.map((id) => refusedDevice(cib, id)).find((one) => one !== undefined);
+  const refusal = ids.map((id) => refusedDevice(cib, id)).find((result) => result !== undefined);
   if (refusal !== undefined) return refusal;
   const devices = ids.join(",");
   const summary = `${target} is fenced through ${devices} on level ${index}.`;

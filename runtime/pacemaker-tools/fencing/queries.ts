@@ -73,7 +73,7 @@ export async function printDevices(output: Output, node?: string): Promise<void>
 }
 
 async function findDevice({ cib }: ToolContext, id: string) {
-  const device = readDevices(await cib.read()).find((one) => one.id === id);
+  const device = readDevices(await cib.read()).find((candidate) => candidate.id === id);
   if (device === undefined)
     throw new ToolError("noSuchObject", `No such device: ${id} is not an enabled fence device.`);
   return device;
@@ -96,6 +96,7 @@ export async function checkDevice(context: ToolContext, id: string): Promise<voi
     devices.flatMap((device) => (device.id === id ? device.readings.map((reading) => ({ name, ...reading })) : [])),
   );
   if (readings.length === 0) throw new ToolError("error", `No node could try ${id}. "systole fencing" shows why.`);
+  // `false`: the node need not be on, so a reading of "off" is a success too.
   const failed = readings.find((reading) => rateReading(reading, false) !== "works");
   if (failed !== undefined) {
     const text = `${id} cannot read the power state of ${failed.name} from ${failed.from}. "systole fencing" shows why.`;

@@ -1,7 +1,7 @@
 // Requests a fence, and reports success only when the fence history shows it.
 //
-// The response alone does not prove that. A request joins a fence that is under way, even one with another action. It
-// ends without a fence if the target has rebooted meanwhile. And the next coordinator carries it on if the target is
+// The response alone does not prove a fence. A request joins a fence that is under way, even with another action. It
+// ends without a fence if the target has rebooted meanwhile. And the next coordinator continues it if the target is
 // the coordinator.
 
 import { type FenceOptions, fence } from "../../client/fencing.ts";
@@ -33,6 +33,7 @@ export async function requestFence(
 
   let { node } = request;
   let newFences: NewFences = async () => [];
+  // Called before the request is sent, with the node's name as the cluster spells it.
   const confirmNode = async (exactName: string): Promise<boolean> => {
     node = exactName;
     newFences = await watchFences(session, node);
@@ -41,6 +42,7 @@ export async function requestFence(
 
   const response = await withDeadline(timeoutMs, (signal) =>
     fence(session, node, { ...options, action, signal, confirmNode }).catch((error: unknown) => {
+      // Without a response, the fence may still happen. The history decides below.
       if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
       throw error;
     }),

@@ -18,7 +18,10 @@ import type { Output } from "./queries.ts";
 /** Pacemaker's result for an invalid device. */
 const GENERIC_ERROR = -201;
 const ID = "device";
-/** The cluster's own. The agent gets its action last, so none of these can make it fence. */
+/**
+ * The parameters that are not passed to the agent: the cluster's settings, and those that choose an action. The action
+ * validate-all is sent last, so no parameter can make the agent fence.
+ */
 const NOT_FOR_AGENTS = /^(pcmk_.*|priority|provides|stonith-timeout|action|option)$/;
 
 export interface Device {
@@ -40,7 +43,9 @@ async function clusterProblems({ agent, parameters }: Device, output: Output): P
     ? verifyCib(element("cib", { "validate-with": "none" }, [configuration]))
     : session.call("cib-check", { configuration }).then((result) => result.problems));
   const scope = { isTargeted: true, existingIds: new Set() };
-  return problems.filter((one) => one.path.includes(`'${ID}'`) && isBlocking(one, scope)).map(({ text }) => text);
+  return problems
+    .filter((problem) => problem.path.includes(`'${ID}'`) && isBlocking(problem, scope))
+    .map(({ text }) => text);
 }
 
 /** The verdict of the agent's own action validate-all, where it has one. */
@@ -50,6 +55,7 @@ async function agentProblems({ agent: type, parameters }: Device, timeoutMs: num
   if (!agent.metadata.actions.some(({ name }) => name === "validate-all")) return [];
   const declared = agent.metadata.parameters.map(({ name }) => name);
   const plug = plugArgument(parameters, declared);
+  // The cluster passes the target's plug at each fence. Supply a dummy, unless the device has a fixed plug.
   const all = { ...parameters, ...(plug?.isFixed === false ? { [plug.name]: "node1" } : {}) };
   const lines = Object.entries(all).flatMap((pair) => (NOT_FOR_AGENTS.test(pair[0]) ? [] : [pair.join("=")]));
   const options = { input: `${[...lines, "action=validate-all"].join("\n")}\n`, allowFailure: true };

@@ -52,7 +52,10 @@ export async function follow(context: ToolContext, options: FollowOptions): Prom
   }
 }
 
-/** `timestamp`: the part of the text whose change alone is no reason to print it again. */
+/**
+ * Returns the function that shows a status. Without `redraws`, it skips a text that differs from the last only in
+ * `timestamp`.
+ */
 function screen(context: ToolContext, redraws: boolean): (text: string, timestamp?: string) => void {
   let last: string | undefined;
   return (text, timestamp = "") => {

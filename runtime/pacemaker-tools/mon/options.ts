@@ -74,7 +74,7 @@ const SECTIONS = new Map<string, readonly Section[]>([
   ["all", ALL],
 ]);
 
-/** Options that stand for `--include`. */
+/** The options that are shorthands for `--include`, each with the sections that it adds. */
 const INCLUDES = new Map([
   ["failcounts", "failcounts"],
   ["operations", "failcounts,operations"],

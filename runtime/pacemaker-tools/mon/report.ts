@@ -21,6 +21,7 @@ import { describeEvent, eventElement, summarizeEvent } from "../fencing/events.t
 import { FENCING, isXml, type MonOptions, type Section, type Selection } from "./options.ts";
 import type { Snapshot } from "./snapshot.ts";
 
+/** The nodes that --node selects, by name or by tag; undefined for all nodes. */
 function nodesNamed(cluster: Cluster, name: string | undefined): Set<string> | undefined {
   if (name === undefined || name === "*") return undefined;
   const node = findNode(cluster, name);
@@ -28,9 +29,10 @@ function nodesNamed(cluster: Cluster, name: string | undefined): Set<string> | u
   const tagged = tagsOf(cluster.definitions.cib)
     .get(name)
     ?.map((id) => cluster.nodes.find((other) => other.id === id)?.name ?? id);
-  return new Set((node === undefined ? (tagged ?? []) : [node.name]).map((one) => one.toLowerCase()));
+  return new Set((node === undefined ? (tagged ?? []) : [node.name]).map((nodeName) => nodeName.toLowerCase()));
 }
 
+/** The resources that --resource selects, by id or by tag; undefined for all resources. */
 function resourcesNamed(cluster: Cluster, id: string | undefined): Set<string> | undefined {
   if (id === undefined || id === "*") return undefined;
   const resource = findResource(cluster, id);
@@ -51,6 +53,7 @@ function viewFor({ cluster, visibleAttributes }: Snapshot, options: MonOptions, 
   });
 }
 
+/** Returns a function that builds a part of the output only if one of the named sections is selected. */
 function ifSelected({ sections }: Selection) {
   return <Part>(names: readonly Section[], build: () => Part[]): Part[] =>
     names.some((name) => sections.has(name)) ? build() : [];
@@ -107,13 +110,14 @@ export function reportElements(snapshot: Snapshot, options: MonOptions, selectio
 
 function shownEvents(view: View, events: readonly FenceRecord[], { isFenceHistoryReduced }: Selection): FenceRecord[] {
   const kindOf = ({ target, action, state }: FenceRecord): string => `${target} ${action} ${state}`;
-  const isLast = (event: FenceRecord): boolean => events.find((one) => kindOf(one) === kindOf(event)) === event;
+  const isLast = (event: FenceRecord): boolean =>
+    events.find((candidate) => kindOf(candidate) === kindOf(event)) === event;
   return events.filter((event) => showsNode(view, { name: event.target }) && (!isFenceHistoryReduced || isLast(event)));
 }
 
 const isComplete = ({ sections }: Selection): boolean => FENCING.every((section) => sections.has(section));
 
-/** Two sections, because tickets and bans stand between them. `events`: the newest first. */
+/** The fence history in two parts, because tickets and bans are printed between them. `events` is newest first. */
 function fenceSections(
   view: View,
   events: readonly FenceRecord[],

@@ -1,4 +1,4 @@
-// The state that a status shows: a CIB as it is, or the running cluster as this node sees it.
+// Reads the state that crm_mon and crm_resource show: a CIB file as it is, or the running cluster as this node sees it.
 
 import { clockText } from "../../formats/status/results.ts";
 import { type Provenance, recordedProvenance } from "../../formats/status/summary.ts";
@@ -56,6 +56,7 @@ export function liveSnapshot(report: StatusReport, { resource }: ToolContext): S
 }
 
 const ABSENT = { in_ccm: "false", crmd: "offline", join: "down" };
+/** The attributes of <node_state> by which Pacemaker records each state of a node. */
 const RECORDED_AS: Partial<Record<NodeState, Readonly<Record<string, string>>>> = {
   pending: { in_ccm: "true", crmd: "online", join: "pending" },
   offline: { ...ABSENT, expected: "down" },
@@ -63,8 +64,8 @@ const RECORDED_AS: Partial<Record<NodeState, Readonly<Record<string, string>>>> 
 };
 
 /**
- * Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. Before its first
- * view, a node has seen nobody.
+ * The CIB with the membership and quorum that this node sees. Only a partition with quorum writes the CIB, so elsewhere
+ * the stored CIB still shows lost nodes as online. Before this node has formed a membership, no node gets a state.
  */
 function withMembership({ cib, standing }: StatusReport, nodes: readonly NodeFacts[]): Element {
   const states = nodes.flatMap(({ id, name, type, state, nodeState }) => {

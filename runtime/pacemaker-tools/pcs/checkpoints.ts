@@ -32,7 +32,7 @@ export async function saveCheckpoints(context: ToolContext, directory: string, n
   }
 }
 
-/** A replacement like any other, so the cluster's records and what agents have written stay as they are. */
+/** Restores a checkpoint as `cibadmin --replace` would, so the cluster's records and the agents' values are kept. */
 export async function restoreCheckpoint(context: ToolContext, name: string): Promise<void> {
   const checkpoint = await readCheckpoint(await context.process().session(), name);
   const target = { scope: ["configuration"], select: undefined };
@@ -45,7 +45,7 @@ export async function restoreCheckpoint(context: ToolContext, name: string): Pro
   });
 }
 
-/** As cibadmin would have shown it. */
+/** Reads a checkpoint, or for "live" the current configuration, in the form that cibadmin shows. */
 async function readCheckpoint(session: Session, name: string): Promise<Element> {
   if (!/^(\d{1,15}|live)$/.test(name))
     throw new ToolError("usage", `"${name}" is not the number of a checkpoint. "pcs config checkpoint" lists them.`);
@@ -55,7 +55,7 @@ async function readCheckpoint(session: Session, name: string): Promise<Element> 
   return withFrontEndDeviceTypes(withoutRecords(withClusterProperties(whole, session.hello.cluster)));
 }
 
-/** The cluster would take a removed member that is listed again for a lost one. */
+/** Drops the members that were removed since the checkpoint. If they were listed again, they would count as lost. */
 function withoutRemovedNodes(checkpoint: Element, present: Element): Element {
   const ids = new Set(configuredNodes(present).map(({ attributes }) => attributes["id"]));
   return updateSection(checkpoint, "nodes", (nodes) =>

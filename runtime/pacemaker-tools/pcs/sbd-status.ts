@@ -11,13 +11,13 @@ import { readDevices, serves } from "../../services/fencer/devices.ts";
 import type { ToolContext } from "../context.ts";
 
 const SBD = "/usr/sbin/sbd";
-/** A disk may hang. */
+/** The limit for a call of sbd, because a disk may hang. */
 const DISK_TIMEOUT_MS = 20_000;
 
-/** Undefined where this node cannot know. */
+/** One row of the status. A member is undefined if the local node cannot know its value. */
 interface NodeWatchdog {
   readonly name: string;
-  /** Every node has the code. */
+  /** True for every member of the cluster, because watchdog fencing is part of Systole. */
   readonly isInstalled: true | undefined;
   /** The configuration fences the node by its watchdog. */
   readonly isEnabled: boolean;
@@ -49,7 +49,8 @@ export function nodeWatchdogs({ cib, nodes, standing }: StatusReport, moment: Mo
     const isMember = standing?.view.members.some((member) => member.id === id) === true;
     const isEnabled = devices.some((device) => serves(device, name));
     const isArmed = isEnabled && use?.objection === undefined && promiseOfNode(cib, `${id}`) !== undefined;
-    // Without quorum, a promise may be that of an earlier process.
+    // A node records its armed watchdog in the CIB (its "promise"). Without quorum, that record may be left from an
+    // earlier process.
     const isKnown = isMember && (standing?.primary === true || !isArmed);
     return { name, isInstalled: isMember || undefined, isEnabled, isRunning: isKnown ? isArmed : undefined };
   });
@@ -64,7 +65,7 @@ export function formatSbdStatus(nodes: readonly NodeWatchdog[]): string {
   return `SBD STATUS\n<node name>: <installed> | <enabled> | <running>\n${rows.join("")}`;
 }
 
-/** By the program that has prepared the disk. */
+/** Prints the output of `sbd list` or `sbd dump` for the shared disk. */
 async function showDisk(context: ToolContext, disk: string, command: string, title: string): Promise<void> {
   try {
     const { stdout } = await promisify(execFile)(SBD, ["-d", disk, command], { timeout: DISK_TIMEOUT_MS });

@@ -50,7 +50,7 @@ export const tool = defineTool({
     if (command === "query") {
       await query(context, name, options.has("all") ? undefined : node, options.get("output-as") === "xml");
     } else if (command === "update-delay") {
-      // A failure could stop the agent's service.
+      // An agent gets only a warning, because a failure could stop its service.
       if (context.resource === undefined) throw new ToolError("usage", NO_STORED_DELAY);
       context.printError(`attrd_updater: ${NO_STORED_DELAY}\n`);
     } else {
@@ -60,7 +60,7 @@ export const tool = defineTool({
   },
 });
 
-/** An agent's value must arrive even if its delay is misconfigured. */
+/** Parses --delay. An invalid delay is refused, except from an agent, whose value must be written regardless. */
 function parseDelay(text: string | undefined, { resource }: ToolContext): number {
   const isValid = text === undefined || (parseMilliseconds(text) ?? parseIsoDuration(text)) !== undefined;
   if (isValid || resource !== undefined) return parseIntervalMs(text);
@@ -68,8 +68,8 @@ function parseDelay(text: string | undefined, { resource }: ToolContext): number
 }
 
 /**
- * Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell
- * code.
+ * Prints the value on one node, or without `node` on all. It fails if no node has the attribute, and prints an empty
+ * value if only other nodes have it. Agents evaluate the printed line as shell code.
  */
 async function query(context: ToolContext, name: string, node: string | undefined, asXml: boolean): Promise<void> {
   const local = await context.localNode();

@@ -41,7 +41,7 @@ type Given = ParsedOptions<typeof OPTIONS>;
 
 const CHANGES = ["create", "modify", "replace", "delete", "delete-all", "patch", "erase", "upgrade", "bump"] as const;
 const DANGEROUS: readonly string[] = ["delete-all", "erase", "upgrade"];
-/** Their size does not depend on the number of resources. */
+/** The sections whose size does not depend on the number of resources. */
 const SMALL_SCOPES: readonly unknown[] = ["crm_config", "nodes"];
 
 const commandOf = (options: Given) => options.last("query", "empty", "features", ...CHANGES);
@@ -89,7 +89,8 @@ async function query(options: Given, context: ToolContext): Promise<string> {
   const xpath = options.get("xpath");
   const scope = xpath === undefined ? scopePath(options.get("scope")) : [];
   let cib = await context.cib.read();
-  // An exported agent reads its shared record this way, and would take a hidden one for never written.
+  // Hide the cluster's records from operators, but not from agents. A plugin that was exported as an OCF agent reads
+  // its shared record this way, and would conclude that a hidden record was never written.
   if (context.cib.isLive && context.resource === undefined) {
     cib = withoutRecords(cib);
     if (!SMALL_SCOPES.includes(scope.at(-1))) cib = withFrontEndDeviceTypes(cib);

@@ -18,7 +18,7 @@ const withOptions = defineTool({
     const [word, ...rest] = options.positional;
     if (word === "sync" && rest.length === 0) return (await import("../secret/commands.ts")).sync(context);
 
-    const command = COMMANDS.find((one) => one === word);
+    const command = COMMANDS.find((candidate) => candidate === word);
     const [resource = "", parameter = "", value = ""] = rest;
     if (command === undefined || rest.length !== (command === "set" ? 3 : 2)) throw new ToolError("usage", USAGE);
 
@@ -26,7 +26,7 @@ const withOptions = defineTool({
     if (!usesCib && (command === "stash" || command === "unstash"))
       throw new ToolError("usage", `${command} changes the CIB, so it cannot be used with -C.`);
 
-    // The node parses each call, and does not need the client library for that.
+    // Loaded on demand: the node loads this file to parse each call, and does not need the client library for that.
     const commands = await import("../secret/commands.ts");
     const call = await commands.openCall(context, { resource, parameter }, usesCib);
     if (command === "set") await commands.set(call, value);

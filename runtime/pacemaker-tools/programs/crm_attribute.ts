@@ -24,7 +24,7 @@ const OPTIONS = {
   default: { aliases: "d", value: "VALUE", help: "The result of a query that finds nothing" },
 } as const;
 
-/** Of --type and --lifetime, the last one counts. */
+/** The scope that the call addresses: the last of --type and --lifetime, or else what the other options imply. */
 function typeOf(options: ParsedOptions<typeof OPTIONS>): string {
   const last = options.last("type", "lifetime");
   const implied = options.has("promotion") ? "status" : options.has("node", "utilization") ? "nodes" : "crm_config";

@@ -30,8 +30,11 @@ export const tool = defineTool({
     if ((options.get("attr-value") ?? "0") !== "0") throw new ToolError("usage", "A fail count can only be set to 0.");
     const name = options.get("node") ?? (await context.localNode()).name;
     if (command !== "query") {
-      const passed = options.given.filter(([one]) => ["resource", "operation", "interval"].includes(one));
-      const args = [...passed.map(([one, value]) => `--${one}=${value}`), ...(options.has("quiet") ? ["--quiet"] : [])];
+      const passed = options.given.filter(([option]) => ["resource", "operation", "interval"].includes(option));
+      const args = [
+        ...passed.map(([option, value]) => `--${option}=${value}`),
+        ...(options.has("quiet") ? ["--quiet"] : []),
+      ];
       return crmResource("crm_failcount", ["--cleanup", `--node=${name}`, ...args]).run(context);
     }
     const cib = await context.cib.read();
@@ -39,7 +42,7 @@ export const tool = defineTool({
     if ("refused" in node) throw failure("noSuchObject", node.refused);
     const operation = operationKey(options.get("operation"), options.get("interval"));
     const sum = failureAttributes(cib, node.name, "fail-count")
-      .filter((one) => one.resource === resource && one.operation === (operation ?? one.operation))
+      .filter((count) => count.resource === resource && count.operation === (operation ?? count.operation))
       .reduce((total, { value }) => addScores(total, parseScore(value) ?? 0), 0);
     const attribute = `fail-count-${resource}${operation === undefined ? "" : `#${operation}`}`;
     context.print(`${options.has("quiet") ? "" : `scope=status  name=${attribute} value=`}${formatScore(sum)}\n`);

@@ -16,7 +16,8 @@ export const tool = defineTool({
   positional: true,
   placement: (options) => placementOf(options),
   run: async (options, context) => {
-    // Earlier releases have stored an agent's score as transient, and that one would override a permanent score.
+    // An agent's score is transient by default, and an operator's is permanent. Earlier releases stored an agent's
+    // score as transient, and such a value would override a permanent score.
     const scope = requireScope(options.get("lifetime") ?? (context.resource === undefined ? "forever" : "reboot"));
     const name = promotionName(options.get("promotion") || options.get("resource"), context);
     const fallback = options.get("default");

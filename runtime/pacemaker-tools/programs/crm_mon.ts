@@ -41,7 +41,7 @@ async function printContinuously(options: MonOptions, selection: Selection, cont
   });
 }
 
-/** Monitoring scripts match the phrase. */
+/** Reads the status. A failure begins with the phrase that monitoring scripts match. */
 async function connect(context: ToolContext): Promise<Snapshot> {
   return readSnapshot(context).catch((error: unknown) => {
     const { exit, message } = toToolError(error);
@@ -59,7 +59,7 @@ function format(snapshot: Snapshot, options: MonOptions, selection: Selection): 
 async function printSimple(context: ToolContext): Promise<number> {
   try {
     context.print(`${simpleStatus((await connect(context)).cluster)}\n`);
-    // Also after a warning, as in Pacemaker 2.1.5.
+    // The exit code is 0 even for CLUSTER WARN, as in Pacemaker 2.1.5.
     return 0;
   } catch (error) {
     context.printError(`crm_mon: CLUSTER CRIT: ${toToolError(error).message}\n`);

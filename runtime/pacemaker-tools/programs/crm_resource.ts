@@ -1,5 +1,5 @@
-// crm_resource: chooses the command, and where it runs. Each command is loaded on demand, because the node runs some of
-// them.
+// crm_resource: chooses the command, and whether it runs inside the node or as a separate process. The commands
+// (resource/) are loaded on demand, so that the node loads only those that it runs.
 
 import { ToolError } from "../exit-codes.ts";
 import {
@@ -66,7 +66,7 @@ function checkUsage(options: ResourceOptions, command: Command): void {
   if (options.has("class", "provider", "agent", "option") && command !== "validate")
     throw new ToolError("usage", "--class, --agent, --provider and --option apply only to --validate.");
   const takesParameters = command === "validate" || command.startsWith("force-");
-  const stray = options.positional.find((one) => !takesParameters || !/^[^=]+=/.test(one));
+  const stray = options.positional.find((arg) => !takesParameters || !/^[^=]+=/.test(arg));
   if (stray !== undefined) throw new ToolError("usage", `Unexpected argument "${stray}".`);
 }
 

@@ -89,6 +89,7 @@ function checkRule(rule: Element | undefined, moment: Moment): Verdict {
     return liesAhead(ranges, moment) ? NOT_YET : EXPIRED;
   }
 
+  // `dateHolds` calls `changesAt` if the result of the expression will change at a later time.
   let changesLater = false;
   const changesAt = () => (changesLater = true);
   if (dateHolds(expression, { ...moment, changesAt })) return { exit: "ok", text: "is still in effect" };

@@ -114,7 +114,10 @@ function onDisk(path: string, action: () => void): void {
   }
 }
 
-/** Scripts that leave out --batch feed their commands to the new shell. Without it, those would reach the cluster. */
+/**
+ * Starts a shell that works on the shadow CIB, or with --batch prints how to select it. Scripts without --batch feed
+ * their commands to that shell; if it were not started, the commands would change the cluster.
+ */
 async function activate(
   name: string,
   isBatch: boolean,
@@ -132,7 +135,7 @@ async function activate(
   if (error !== undefined) throw new ToolError("error", `${shell} cannot be started: ${errorText(error)}`);
 }
 
-/** --force is always given here, so it overrides no check. */
+/** Replaces the cluster's configuration. --commit always needs --force, so that flag overrides no check here. */
 function commit(cluster: ToolContext, shadow: Element): Promise<void> {
   const scope = ["configuration"];
   const configuration = inputInScope(shadow, scope);

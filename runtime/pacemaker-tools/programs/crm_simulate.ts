@@ -68,7 +68,9 @@ export const tool = defineTool({
   },
 });
 
-/** Scripts cut promotion scores and capacities out by column, so these have the form of 2.1, without bullets. */
+/**
+ * Prints promotion scores and capacities as Pacemaker 2.1 does, without bullets, because scripts cut them by column.
+ */
 function inEmulatedForm({ text, assignment }: OutputLine): string {
   if (assignment?.step === "promotion")
     return `${assignment.resource} promotion score on ${assignment.node}: ${formatScore(assignment.score)}`;

@@ -58,7 +58,7 @@ export const tool = defineTool({
     const changes = options.has("cleanup") ? undefined : changesOf(options);
     const edit = (cib: Element) => edits(cib, name, changes, options.has("force"));
     const mayRevoke = changes === undefined || ("granted" in changes && !isTrue(changes["granted"] ?? undefined));
-    // Another site may already have the ticket, so no agent may veto its loss.
+    // Agents cannot veto a revocation, because another site may already have the ticket.
     await context.cib.change(edit, { forceSwitchover: mayRevoke });
     if (changes === undefined) context.print(`Cleaned up ${name}\n`);
     return "ok";
@@ -99,6 +99,7 @@ function edits(cib: Element, name: string, changes: Changes | undefined, isForce
   const wasGranted = isTrue(ticketState(cib, name)?.attributes["granted"]);
   const granted = changes === undefined ? null : changes["granted"];
   if (changes === undefined) requireTicket(cib, name);
+  // --force is needed to set `granted` to any value, and to delete it from a granted ticket.
   if (!isForced && granted !== undefined && (granted !== null || wasGranted)) {
     const risk = isTrue(granted ?? undefined)
       ? `If another site has ${name}, its services would run twice. Make sure that none has it`

@@ -20,7 +20,7 @@ interface Message {
   readonly fails: boolean;
 }
 
-/** A running cluster may have these problems of the scheduler, and its configuration must stay editable. */
+/** The scheduler's problems that do not fail the check. A running cluster may have them, and must stay editable. */
 const TOLERATED: ReadonlySet<string> = new Set([...OF_STATE, "agent-not-promotable", "constraint-enforced"]);
 
 export const tool = defineTool({
@@ -39,10 +39,12 @@ export const tool = defineTool({
     if (cib.name !== "cib") throw new ToolError("protocol", `The input is a <${cib.name}>. Give a whole <cib>.`);
     const copy = options.get("save-xml");
     if (copy !== undefined) context.process().writeFile(copy, indentedXml(cib));
+
     const verbosity = options.all("verbose").length;
     const findings = findingsOf(withStoredDeviceType(cib));
     for (const { level, text } of findings)
       if (verbosity >= VERBOSITY[level]) context.printError(`${level}: ${text}\n`);
+
     const failures = findings.filter(({ fails }) => fails);
     if (failures.length === 0) return "ok";
     const verdict = failures.some(({ level }) => level === "error")
@@ -59,7 +61,8 @@ function findingsOf(cib: Element): Message[] {
   const findings = problems.map((problem): Message => {
     const text = problemText(problem);
     if (problem.severity === "error") return { level: "error", text, fails: true };
-    // Earlier releases wrote such constraints. They must not keep crmsh from committing anything else.
+    // A constraint that names a member of a clone is only a warning. Earlier releases wrote such constraints, and they
+    // must not keep crmsh from committing other changes.
     return { level: problem.code === "clone-member" ? "warning" : "notice", text, fails: false };
   });
   if (findings.some(({ fails }) => fails)) return findings;

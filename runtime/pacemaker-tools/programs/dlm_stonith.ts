@@ -1,5 +1,5 @@
-// dlm_stonith: the fence agent of dlm_controld, which finds it in the PATH that the agent ocf:pacemaker:controld has
-// given it.
+// dlm_stonith: the fence agent of dlm_controld, the daemon of the distributed lock manager. dlm_controld finds it in
+// the PATH that it inherits from the agent ocf:pacemaker:controld. fencing/dlm.ts decides when to request a fence.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { thisUser } from "../../client/caller.ts";
@@ -16,9 +16,9 @@ import { DlmFence, nodeOfCorosyncId } from "../fencing/dlm.ts";
 import { requestFence } from "../fencing/request.ts";
 import { defineTool } from "../tool.ts";
 
-/** Each poll copies the CIB, while the cluster is busy with a failover. */
+/** Long, because each poll copies the CIB while the cluster is busy with a failover. */
 const POLL_INTERVAL_MS = 1_000;
-/** After that, the request is repeated, and joins the fence if it is still under way. */
+/** After this time the request is repeated. The new request joins the fence if that is still under way. */
 const REQUEST_TIMEOUT_MS = 300_000;
 
 export const tool = defineTool({

@@ -15,7 +15,7 @@ export const tool = defineTool({
     "--now -n --period -p --duration -D --expected -E --seconds -s --local -L --ordinal -O --week -W":
       "Only --date and --epoch are supported.",
   },
-  // In the node, the time zone would not be the caller's.
+  // No `placement`, so this runs as a separate process: the node's time zone may differ from the caller's.
   run: async (options, context) => {
     const date = options.get("date");
     if (date === undefined) throw new ToolError("usage", "Give a --date.");

@@ -25,7 +25,7 @@ import { defineTool, type ParsedOptions } from "../tool.ts";
 
 /** Covers several fencing levels, or a watchdog. The devices' own timeouts usually end a fence long before. */
 const DEFAULT_TIMEOUT_MS = 600_000;
-/** Timers overflow after 24 days. */
+/** The limit of --timeout, --tolerance and --delay: one day. Timers overflow after 24 days. */
 const MAX_DURATION_MS = 86_400_000;
 
 const COMMANDS = {
@@ -100,14 +100,14 @@ async function runFence(action: FenceAction, node: string, options: Given, outpu
   }
 }
 
-/** A node that has rejoined since is not fenced any more. */
+/** For --tolerance: whether the same fence has succeeded within this time, and the node has not rejoined since. */
 async function isFencedRecently(output: Output, node: string, action: FenceAction, withinMs: number): Promise<boolean> {
   const local = await output.localNode();
   const { cib, fencingHistory, epochMs } = await local.report();
   const last = fencingHistory.findLast((record) => record.state === "done" && hasTarget(record, node));
   if (last === undefined || !fulfils(last, { node, action })) return false;
   const isMember = local.nodes.some(({ name, member }) => member && name === last.target);
-  // A remote node's mark of the fence ends with its next connection, even if that is lost again.
+  // A remote node's `node_fenced` is reset when it connects again, and stays so even if that connection is lost.
   const hasReconnected = remoteState(cib, last.target)?.attributes["node_fenced"] === "0";
   const isBack = action !== "on" && (isMember || hasReconnected);
   return !isBack && Math.abs(epochMs - completedEpochMs(last)) < withinMs;

@@ -41,7 +41,7 @@ export const get: Handler = async (call) => {
     call.printLines(parentElement("list", { name: "attributes", count: "1" }, [textElement("item", { name }, value)]));
 };
 
-/** With templates, inherited values and rules. */
+/** The values that apply to the resource, after templates, inheritance and rules. */
 async function effectiveValues(cib: Element, call: ResourceCall, kind: SetKind): Promise<ReadonlyMap<string, string>> {
   const configuration = configurationAt(cib, momentNow());
   const { element: own, parents } = call.place(cib);
@@ -51,7 +51,7 @@ async function effectiveValues(cib: Element, call: ResourceCall, kind: SetKind):
   if (kind === "meta_attributes") return resource.meta;
   if (kind === "utilization") return valuesOf(resource.config, kind, configuration.input);
   if (!hasParameterRules(resource, configuration.input.resolve)) return readParameters(resource, configuration.input);
-  // Rules are evaluated for the node that runs it.
+  // Rules are evaluated for the node that runs the resource.
   const { onlyNodeOf } = await import("./state.ts");
   const nodeAttributes = onlyNodeOf(cib, call.resourceId())?.attributes;
   return readParameters(resource, { ...configuration.input, nodeAttributes });
@@ -74,7 +74,10 @@ function onlyPair(place: ResourcePlace, selector: Selector) {
   throw failure("multiple", `'${selector.name}' is set more than once: ${ids}. Choose one with --nvpair.`);
 }
 
-/** Applies `step` to each owner in one change. */
+/**
+ * Applies `step`, in one change, to the named resource and to `others`. Without --force, a meta attribute is changed
+ * where it takes effect, which may be the resource's clone or members (owners.ts).
+ */
 function changeOwners(
   call: ResourceCall,
   selector: Selector,
@@ -143,7 +146,7 @@ function setPair(cib: Element, owner: ResourcePlace, selector: Selector, value: 
   }
   const fresh = idMaker(cib);
   const wanted = selector.setId ?? `${resource}-${kind}`;
-  const exists = childrenNamed(owner.element, kind).some((one) => idOf(one) === wanted);
+  const exists = childrenNamed(owner.element, kind).some((set) => idOf(set) === wanted);
   const setId = exists || selector.setId !== undefined ? wanted : fresh(wanted);
   // A pair of another name must not be overwritten.
   if (pairId !== undefined && fresh(pairId) !== pairId)
@@ -156,14 +159,15 @@ function setPair(cib: Element, owner: ResourcePlace, selector: Selector, value: 
 }
 
 /**
- * Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is
- * measured.
+ * Marks an agent's write as such (model/records/agent-written.ts), so that applying a configuration file keeps it. It
+ * marks utilization, which agents measure, and new parameters. A parameter that the operator has configured stays
+ * unmarked: it belongs in the configuration file, because a new cluster needs it.
  */
 function agentEdits(cib: Element, owner: ResourcePlace, selector: Selector, value: string, { edits }: Step) {
   const { kind, name, setId, pairId } = selector;
   const isNew = pairsOf(owner, selector).length === 0;
   if (pairId !== undefined || kind === "meta_attributes" || (kind === "instance_attributes" && !isNew)) return edits;
-  // A second set would count as drift.
+  // Add a new pair to an existing set. A second set would count as drift from the configuration file.
   const target = { owner: owner.element, path: owner.path, set: kind, newSetId: `${idOf(owner.element)}-${kind}` };
   return markedEdits(cib, isNew && setId === undefined ? setOption(cib, target, name, value) : edits);
 }

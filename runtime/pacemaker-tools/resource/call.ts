@@ -77,7 +77,7 @@ export interface Step {
   readonly lines: readonly string[];
 }
 
-/** Scripts match the last line. */
+/** An error that ends with Pacemaker's line "Error performing operation: …", which scripts match. */
 export function failure(exit: Exit, text?: string): ToolError {
   const last = `Error performing operation: ${exitMessage(exit)}`;
   return new ToolError(exit, text === undefined ? last : `${text}\n${last}`);
@@ -98,7 +98,7 @@ export class ResourceCall {
     this.isXml = options.get("output-as") === "xml";
   }
 
-  /** An agent may leave out its own resource. */
+  /** The id of --resource. For a call from an agent, it defaults to the agent's resource. */
   resourceId(): string {
     const id = this.options.get("resource") ?? this.context.resource;
     if (id === undefined) throw new ToolError("usage", "Name a resource with -r.");
@@ -112,8 +112,8 @@ export class ResourceCall {
   }
 
   /**
-   * For commands that would affect all instances although only one was named. An agent knows itself only by its
-   * instance.
+   * The resource's id, for a command that affects all instances of a clone. The id of one instance (`db:0`) is refused,
+   * except from an agent, which knows its resource only by that id.
    */
   wholeResourceId(cib: Element): string {
     const { id = "" } = this.place(cib).element.attributes;
@@ -147,7 +147,10 @@ export class ResourceCall {
     return milliseconds || undefined;
   }
 
-  /** @throws ToolError with `CIB_file`, where the command could only pretend */
+  /**
+   * The session with the node, for a command that cannot work on a file.
+   * @throws ToolError if `CIB_file` or `CIB_shadow` is set
+   */
   liveSession(command: Command) {
     if (this.context.cib.isLive) return this.context.process().session();
     throw new ToolError("usage", `--${command} needs the running cluster. Unset CIB_file and CIB_shadow.`);

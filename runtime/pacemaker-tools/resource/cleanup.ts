@@ -21,7 +21,7 @@ import { type Failure, failedOperations, failureAttributes, operationKey } from 
 import { obstaclesOf } from "./queries.ts";
 import { clusterOf, primitivesOf, requireResource } from "./state.ts";
 
-/** Within what the node accepts from one connection. */
+/** The size of a batch of requests. It stays below the node's limit for one connection. */
 const CONCURRENT_REQUESTS = 8;
 
 export interface CleanupScope {
@@ -35,7 +35,7 @@ export interface CleanupScope {
 interface Target {
   readonly resource?: string;
   readonly node?: string;
-  /** Fail counts of other operations remain. */
+  /** Clear only the fail count of this operation. */
   readonly operation?: string;
 }
 
@@ -65,15 +65,20 @@ export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
   return nodesIn(cib, scope).flatMap((node) => {
     const counts = failureAttributes(cib, node, "fail-count");
     const all = [...counts, ...failureAttributes(cib, node, "last-failure"), ...failedOperations(cib, node)];
-    const failed = new Set(all.filter((one) => isWanted(one) && isOfOperation(one)).map(({ resource }) => resource));
+    const failed = new Set(
+      all.filter((entry) => isWanted(entry) && isOfOperation(entry)).map(({ resource }) => resource),
+    );
     return [...failed].map((resource) => {
-      const hasOthers = counts.some((one) => one.resource === resource && !isOfOperation(one));
+      const hasOthers = counts.some((count) => count.resource === resource && !isOfOperation(count));
       return { resource, node, ...given({ operation: hasOthers ? scope.operation : undefined }) };
     });
   });
 }
 
-/** Concurrently, so that no resource starts on the first node that is cleared only to move to the next. */
+/**
+ * Sends the cleanup requests in concurrent batches. If they were sent one by one, a resource could start on the first
+ * node that is cleared, only to move to the next.
+ */
 async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
   if (targets.some(({ operation }) => operation !== undefined))
     await requireUpgraded(session, "keep the fail counts of other operations", FEATURES.cleanupOptions);
@@ -88,13 +93,15 @@ async function send(call: ResourceCall, session: Session, targets: readonly Targ
   }
 }
 
-/** A node that is down is named only if something of it was cleared. */
+/** Prints what was cleaned up. A node that is down is listed only if a failure on it was cleared. */
 function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: readonly Target[] = []): void {
   const { resource, node } = scope;
   const down = nodeStates(cib)
     .filter(isDown)
     .map(({ attributes }) => attributes["uname"]);
-  const nodes = nodesIn(cib, scope).filter((name) => !down.includes(name) || cleared.some((one) => one.node === name));
+  const nodes = nodesIn(cib, scope).filter(
+    (name) => !down.includes(name) || cleared.some((target) => target.node === name),
+  );
   if (resource === undefined) call.inform([`Cleaned up all resources on ${node ?? "all nodes"}`]);
   else {
     const ids = primitivesOf(resource).map(({ id }) => id);
@@ -113,11 +120,12 @@ export const cleanup: Handler = async (call) => {
   const requested = targets.filter(({ resource }) => known.has(resource));
   await send(call, session, requested);
 
-  // The request refuses a resource of which nothing is left but its fail count.
-  for (const { resource, node = "" } of targets.filter((one) => !known.has(one.resource))) {
+  // A cleanup request is refused if only the fail count of a resource is left, so delete those attributes directly.
+  for (const { resource, node = "" } of targets.filter((target) => !known.has(target.resource))) {
     const left = (["fail-count", "last-failure"] as const).flatMap((kind) => failureAttributes(cib, node, kind));
     for (const { name } of left.filter(
-      (one) => one.resource === resource && one.operation === (scope.operation ?? one.operation),
+      (attribute) =>
+        attribute.resource === resource && attribute.operation === (scope.operation ?? attribute.operation),
     ))
       await sendRequest(session, { request: "attribute", node, name, value: null, dampeningMs: 0 });
   }

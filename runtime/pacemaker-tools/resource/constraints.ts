@@ -7,7 +7,7 @@ import type { Cluster, Colocation } from "../../services/scheduler/mod.ts";
 import type { Handler, ResourceCall } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";
 
-/** The same facts as nested lists and as flat XML. */
+/** The output under construction, in both formats: nested lists as text, and flat XML. */
 interface Listing {
   readonly cluster: Cluster;
   readonly lines: string[];
@@ -18,7 +18,7 @@ type Side = "dependent" | "primary";
 
 const opposite = (side: Side): Side => (side === "dependent" ? "primary" : "dependent");
 
-/** The colocations that have the resource at the other end than `side`, by the id at that end. */
+/** The colocations that link a resource to its dependents, or to its primaries, sorted by the other resource's id. */
 function colocationsOf({ colocations }: Cluster, id: string, side: Side): Colocation[] {
   const found = colocations.filter((colocation) => colocation[opposite(side)].id === id);
   return found.sort((a, b) => compareText(a[side].id, b[side].id));
@@ -55,9 +55,9 @@ function addLocations({ cluster, lines, elements }: Listing, rsc: string, depth:
     return [...scores].map(([node, score]) => ({ node: node.name, rsc, id, score: formatScore(score) }));
   });
   if (all.length > 0) lines.push(item(depth, "Locations:"));
-  for (const one of all) {
-    lines.push(item(depth + 1, `Node ${one.node} (score=${one.score}, id=${one.id}, rsc=${rsc})`));
-    elements.push(element("rsc_location", one));
+  for (const location of all) {
+    lines.push(item(depth + 1, `Node ${location.node} (score=${location.score}, id=${location.id}, rsc=${rsc})`));
+    elements.push(element("rsc_location", location));
   }
 }
 

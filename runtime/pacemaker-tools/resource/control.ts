@@ -19,15 +19,15 @@ const WAIT_TIMEOUT_MS = 60 * 60_000;
 export const wait: Handler = async (call) => {
   const { cib } = call.context;
   const timeoutMs = call.timeoutMs() ?? WAIT_TIMEOUT_MS;
-  // Nothing works on a file, so waiting would not change the answer.
+  // No cluster acts on a CIB file, so its pending work is reported without waiting.
   const work = cib.isLive
     ? await awaitIdle(await call.liveSession("wait"), timeoutMs)
     : plannedWork(await cib.read(), Date.now());
   if (work.length > 0)
-    throw failure("timeout", ["The cluster has not finished:", ...work.map((one) => `\t${one}`)].join("\n"));
+    throw failure("timeout", ["The cluster has not finished:", ...work.map((task) => `\t${task}`)].join("\n"));
 };
 
-/** With `node`, only the instance there. */
+/** The edits that restart a resource, or with `node` only its instance on that node. */
 function restartOn(cib: Element, id: string, node: string | undefined, moment: string): EditResult {
   const result = restartEdits(cib, id, moment);
   if ("refused" in result || node === undefined) return result;

@@ -37,7 +37,7 @@ export function failedOperations(cib: Element, node: string): Failure[] {
   return historiesOf(findNodeState(cib, node)).flatMap(({ attributes: { id: resource = "" }, children }) =>
     children.flatMap((entry) => {
       const { operation, interval = "0" } = entry.attributes;
-      // A probe that finds the service running is recorded as a failure, too.
+      // The history also records a probe as a failure if it merely finds the service running. Such a probe is left out.
       const isFinding = operation === "monitor" && interval === "0" && isPlainState(recordedResult(entry));
       return isLastFailure(entry) && !isFinding ? [{ resource, operation: `${operation}_${interval}` }] : [];
     }),

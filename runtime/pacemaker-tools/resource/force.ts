@@ -1,8 +1,8 @@
 // crm_resource --validate and --force-start, -stop and -check: one action of an agent on this node, with its output.
 //
-// Pacemaker starts a resource behind the cluster's back. Here a start is refused if a second copy could result at that
-// time, and the cluster probes afterwards, so that it knows what runs. A plugin keeps its state in the node, so only
-// the cluster can start it.
+// Pacemaker starts a resource without telling the cluster. Here a start is refused if a second copy could result at
+// that time, and the cluster probes afterwards, so that it knows what runs. A plugin keeps its state in the node, so
+// only the cluster can start it.
 
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { cleanupResources } from "../../client/resources/control.ts";
@@ -38,9 +38,9 @@ type Subject = Pick<AgentCall, "resource" | "parameters" | "meta" | "timeoutMs">
 type Result = Awaited<ReturnType<typeof callDirectly>>;
 
 const VERBS = { validate: "monitor", "force-start": "start", "force-stop": "stop", "force-check": "monitor" } as const;
-/** That of an operation without a timeout. */
+/** The same timeout as for an operation that configures none. */
 const DEFAULT_TIMEOUT_MS = 20_000;
-/** The node may have to start the plugin. */
+/** For the node's check of a plugin's parameters. The node may have to start the plugin first. */
 const CHECK_TIMEOUT_MS = 60_000;
 /** For a start by the cluster, which may first have to start what the resource depends on. */
 const START_TIMEOUT_MS = 10 * 60_000;
@@ -57,6 +57,7 @@ function pairsOf(texts: readonly string[]): Record<string, string> {
   );
 }
 
+/** The agent, parameters and timeout of the configured resource that --resource names. */
 async function configured(call: ResourceCall, action: Action): Promise<{ subject: Subject; instance: Instance }> {
   const cluster = clusterOf(await call.context.cib.read());
   const named = requireResource(cluster, call.resourceId());
@@ -113,7 +114,7 @@ async function runAgent(call: ResourceCall, subject: Subject, action: Action): P
   );
 }
 
-/** The exit code is the agent's. */
+/** Prints the result of the action, and returns the agent's exit code. */
 function report(call: ResourceCall, { resource }: Subject, action: Action, result: Result): "ok" | number {
   const { code, reason, stdout, stderr } = result;
   const { class: kind, provider, type } = resource;
@@ -159,6 +160,7 @@ export const validate: Handler = async (call) => {
   return report(call, subject, "validate", result);
 };
 
+/** The agent and parameters that --class, --provider, --agent and --option describe. */
 function described(call: ResourceCall): Subject {
   const { options } = call;
   const kind = options.get("class");
@@ -190,7 +192,7 @@ async function validatePlugin(call: ResourceCall, { resource, parameters }: Subj
     session === undefined
       ? await checkUse(configuration, bundledManifest)
       : (await session.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
-  // Not the problems of the cluster, nor what the plugin requires of its clone.
+  // Keep only the primitive's problems: not those of the whole cluster, nor what the plugin requires of its clone.
   const texts = problems
     .filter(({ code, path }) => path.includes("/primitive") && code !== "clone-meta")
     .map(({ text }) => `${text}\n`);
@@ -232,13 +234,17 @@ async function refuseSecondCopy(session: Session, instance: Instance): Promise<v
   const isBusy = report.pending?.complete === false || report.pending?.resources.map(baseId).includes(id);
   if (isBusy || now.planned(id).actions.some(({ operation }) => operation !== "notify"))
     throw refuse("the cluster is working on it");
+
   const { definition, pool } = instance.service;
   const elsewhere = [...new Set(now.active(id).map(({ node }) => node))].filter((node) => node !== report.node.name);
+  // An anonymous clone may run as many copies as it has instances. Any other resource may run once.
   const room = definition.kind === "clone" && pool?.unique === false ? pool.size : 1;
   if (elsewhere.length >= room) throw refuse(`it is active on ${elsewhere.join(", ")}`);
 }
 
-/** Clears its failures, so that the cluster tries again, on the node that it chooses. */
+/**
+ * Starts a plugin's resource by clearing its failures, so that the cluster tries again. The cluster chooses the node.
+ */
 async function startByCluster(call: ResourceCall, session: Session, { primitive }: Instance): Promise<Result> {
   const { id, meta } = primitive;
   await checkDebugStart(session, id);
@@ -247,9 +253,11 @@ async function startByCluster(call: ResourceCall, session: Session, { primitive 
       "unimplemented",
       `${id} is disabled, and only the cluster can start a plugin. Use "systole resource debug-start ${id}".`,
     );
+
   await cleanupResources(session, id);
   const work = await awaitIdle(session, call.timeoutMs() ?? START_TIMEOUT_MS);
   if (work.length > 0) throw failure("timeout", `The cluster has not finished: ${work.join(", ")}`);
+
   const report = await queryReport(session);
   const now = new Snapshot(report.cib, statusOfReport(report));
   const nodes = now.running(id).map(({ node }) => node);

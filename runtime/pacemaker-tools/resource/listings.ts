@@ -33,7 +33,7 @@ export const queryXml: Handler = async (call) => {
   const resource = requireResource(cluster, call.resourceId());
   const isRaw = call.options.last("query-xml", "query-xml-raw") === "query-xml-raw";
   const written = resourcePlaces(cluster.definitions.cib).get(resource.definition.id)?.element;
-  // The merged form lacks the sets that refer to other resources.
+  // Show the merged form only for a resource with a template, because it lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
   const config = isMerged ? resource.definition.element : (written ?? resource.definition.element);
   const isInstance = resource.id !== resource.definition.id;
@@ -42,7 +42,7 @@ export const queryXml: Handler = async (call) => {
   const view = viewOf(cluster, { inactive: false });
   const items = withoutHeaders(resourceItems(view, resource));
   if (call.isXml) {
-    const state = resourceElements(view, resource).flatMap((one) => indentedXml(one).trimEnd().split("\n"));
+    const state = resourceElements(view, resource).flatMap((part) => indentedXml(part).trimEnd().split("\n"));
     call.printLines(parentElement("resource_config", {}, [...state, `<xml>${cdata(xml)}</xml>`]));
   } else call.printLines([...items, "Resource XML:", xml.trimEnd()]);
 };
@@ -71,7 +71,7 @@ function sinceStart(entries: readonly Entry[]): readonly Entry[] {
   return since.slice(start);
 }
 
-/** The history of an anonymous clone is shown with its first instance. */
+/** The resource with which an operation history is shown. For an anonymous clone, that is its first instance. */
 function ownerOf(cluster: Cluster, history: Element): Resource | undefined {
   const { id = "" } = history.attributes;
   const first = baseId(id) === id ? findResource(cluster, id) : undefined;
@@ -86,6 +86,7 @@ export const operations: Handler = async (call) => {
   const name = call.node(cib);
   if (id !== undefined) requireResource(cluster, id);
   const isAll = options.last("list-operations", "list-all-operations") === "list-all-operations";
+
   const found = recordedNodes(cluster).flatMap((node) => {
     if (node.name !== (name ?? node.name)) return [];
     if (!isOnline(node) && !cluster.definitions.properties.fencingEnabled) return [];
@@ -96,6 +97,7 @@ export const operations: Handler = async (call) => {
       return (isAll ? entries : sinceStart(entries)).map((entry) => ({ resource, facts: factsOf(entry, node.name) }));
     });
   });
+
   const view = viewOf(cluster);
   if (call.isXml) {
     const elements = found.map(({ resource, facts: { changed, exec, ...facts } }) => {
@@ -105,6 +107,7 @@ export const operations: Handler = async (call) => {
     if (elements.length > 0) call.printElement(element("operations", {}, elements));
     return;
   }
+
   const lines = found.map(({ resource, facts: { op, node, call: number, rc, status, changed, exec } }) => {
     const owner = resource === undefined ? "Unknown resource" : primitiveText(view, resource, { node: undefined });
     const times = changed === undefined ? "" : `, last-rc-change='${changed}', exec=${exec}ms`;

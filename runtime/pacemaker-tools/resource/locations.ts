@@ -60,7 +60,7 @@ function banStep(request: Request, node: string): Step {
   return { edits: [constraint(request, node, "ban")], lines: [...lifetimeLines(request), ...warning] };
 }
 
-/** Without a node, a ban applies to the only active instance, or else to the only promoted one. */
+/** Bans the resource from the only node where it is active, or else from the only node where it is promoted. */
 function banCurrent(request: Request, { active, promoted }: Whereabouts): Step {
   const [node] = [active, promoted].find((nodes) => nodes?.length === 1) ?? [];
   if (node !== undefined) return banStep(request, node);
@@ -72,6 +72,7 @@ function banCurrent(request: Request, { active, promoted }: Whereabouts): Step {
 /** Prefers the node and lifts a ban from it. `bansSource` also bans the node that the resource leaves. */
 function moveStep(cib: Element, wanted: Request, node: string, where: Whereabouts, bansSource: boolean): Step {
   const request = { ...wanted, promoted: wanted.promoted && where.promoted !== undefined };
+  // A promotable clone moves from where it is promoted, if it is promoted anywhere or --promoted is given.
   const current = (where.promoted?.length || request.promoted ? where.promoted : undefined) ?? where.active;
   const source = current.length === 1 ? current[0] : undefined;
   if (source === node) throw failure("exists");
@@ -94,7 +95,7 @@ function apply(call: ResourceCall, summary: string, stepFor: (cib: Element) => S
   return call.change((cib) => ({ summary, ...stepFor(cib) }));
 }
 
-/** Agents ban themselves from a named node, which must not cost the scheduler. */
+/** --move and --ban. Agents ban themselves from a named node, so that case does not load the scheduler (state.ts). */
 export const moveOrBan: Handler = async (call) => {
   const { options } = call;
   const command = options.last("move", "ban");

@@ -22,8 +22,9 @@ function placesOf(cib: Element, resources: readonly Element[]): ResourcePlace[] 
 }
 
 /**
- * A value on a member overrides that of its group or clone, so members that have one are changed. A clone and its
- * content are one service, whose new values go to the clone.
+ * The resources on which to change a meta attribute of `place`. Members that have a value are changed, because it
+ * overrides that of their group or clone. A clone and its content count as one service, and a new value goes to the
+ * clone.
  */
 export function ownersOf(cib: Element, place: ResourcePlace, hasValue: (place: ResourcePlace) => boolean): Owners {
   const { element, parents } = place;

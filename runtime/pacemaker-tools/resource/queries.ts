@@ -1,4 +1,4 @@
-// crm_resource: which resources there are, where they run, and the settings that hold them.
+// crm_resource --list-raw, --locate and --why: which resources exist, where they run, and which settings stop them.
 
 import { findNode, lockNodeOf, nodesOf } from "../../formats/status/conditions.ts";
 import { recordedNodes } from "../../formats/status/history.ts";
@@ -24,14 +24,17 @@ export const listRaw: Handler = async (call) => {
   call.printLines(call.isXml ? parentElement("list", { name: "resource names", count: `${ids.length}` }, items) : ids);
 };
 
-/** A clone stands for all its copies, and so does the id under which the history records them. */
+/**
+ * The instances that an id stands for. A clone's id names all of them, and so does the id that they share in the
+ * history.
+ */
 function copiesNamed(cluster: Cluster, named: Resource, id: string): readonly Resource[] {
   if (named.definition.kind === "clone") return named.children;
   const isShared = named.id !== id && named.instance?.facts.some(({ historyId }) => historyId === id) === true;
   return isShared ? treeOf(cluster).all.filter(({ definition }) => definition === named.definition) : [named];
 }
 
-/** The nodes of a group or a bundle come in the order of the status section. */
+/** The nodes on which a resource runs. For a group or a bundle, they are in the order of the status section. */
 function placesOf(cluster: Cluster, resource: Resource): Node[] {
   const nodes = nodesOf(resource);
   if (resource.instance !== undefined) return nodes;
@@ -44,10 +47,10 @@ export const locate: Handler = async (call) => {
   const id = call.resourceId();
   const { cluster } = await readSnapshot(call.context);
   const named = requireResource(cluster, id);
-  // The instances of a unique clone are different services.
+  // The instances of a unique clone are different services, so they must be named by their full ids.
   if (isUnique(named) && named.id !== id) throw resourceNotFound(id);
   const places = copiesNamed(cluster, named, id)
-    .flatMap((one) => placesOf(cluster, one).map(({ name }) => ({ name, promoted: isPromoted(one) })))
+    .flatMap((copy) => placesOf(cluster, copy).map(({ name }) => ({ name, promoted: isPromoted(copy) })))
     .reverse();
   if (call.isXml) {
     const nodes = places.map(({ name, promoted }) => textElement("node", promoted ? { state: "promoted" } : {}, name));
@@ -73,9 +76,13 @@ export function obstaclesOf(
   const lockNode = lockNodeOf(resource);
   const role = meta.get("target-role")?.toLowerCase() ?? "";
   const { healthStrategy } = cluster.definitions.properties;
-  const minds = ["only-green", "migrate-on-red"].includes(healthStrategy) && !isTrue(meta.get("allow-unhealthy-nodes"));
-  const unhealthy = minds && (node === undefined ? cluster.nodes : [node]).every((one) => isUnhealthy(cluster, one));
+  const needsHealthyNode =
+    ["only-green", "migrate-on-red"].includes(healthStrategy) && !isTrue(meta.get("allow-unhealthy-nodes"));
+  const unhealthy =
+    needsHealthyNode &&
+    (node === undefined ? cluster.nodes : [node]).every((candidate) => isUnhealthy(cluster, candidate));
 
+  // Each row: the attribute in XML, whether the obstacle applies, and its text.
   const found = [
     ["remain_stopped", role === "stopped", `Configuration specifies '${id}' should remain stopped`],
     [
@@ -116,7 +123,7 @@ export const why: Handler = async (call) => {
   const [first] = found;
   if (!call.isXml)
     call.printLines(
-      found.flatMap((one) => [`Resource ${one.id} is ${one.runs ? "" : "not "}running${where}`, ...one.lines]),
+      found.flatMap((entry) => [`Resource ${entry.id} is ${entry.runs ? "" : "not "}running${where}`, ...entry.lines]),
     );
   else if (named !== undefined && first !== undefined) {
     const state =

@@ -1,4 +1,5 @@
-// The commands of cibsecret. Their exit codes are those of Pacemaker's.
+// The commands of cibsecret, with the exit codes of Pacemaker's program. To "stash" a parameter is to move its value
+// into a secret of the cluster, and leave a reference to that secret in the CIB.
 
 import { Change } from "../../client/change/change.ts";
 import { deleteSecret, getSecret, listSecrets, setSecret } from "../../client/cluster/secrets.ts";
@@ -25,12 +26,13 @@ import { equivalentValueEdits } from "./equivalent-value.ts";
 export interface SecretCall extends SecretParameter {
   readonly context: ToolContext;
   readonly session: Session;
+  /** False with -C: the command handles only the secret, and neither reads nor changes the parameter. */
   readonly usesCib: boolean;
-  /** As it was when the call began. */
+  /** The CIB when the call began. */
   readonly cib: Element;
   /** The parameter's value in `cib`. */
   readonly configured: string | undefined;
-  /** The secret that it refers to, or would. */
+  /** The name of the secret that the parameter refers to, or would refer to once it is stashed. */
   readonly name: string;
 }
 
@@ -68,7 +70,10 @@ export async function get(call: SecretCall): Promise<void> {
   call.context.print(`${await readValue(call)}\n`);
 }
 
-/** A node discards a file whose checksum is wrong, so a value that it can read is intact. */
+/**
+ * Checks that the secret is set, and that no node lacks it. That also shows that it is intact, because a node discards
+ * a file whose checksum is wrong.
+ */
 export async function check(call: SecretCall): Promise<void> {
   if (call.configured === PACEMAKER_SECRET) return void (await readValue(call));
   requireStashed(call);
@@ -80,7 +85,7 @@ export async function check(call: SecretCall): Promise<void> {
   throw new ToolError("noSuchObject", `The secret ${call.name} ${where}. Run "${setCommand(call.name)}".`);
 }
 
-/** Also takes the value from Pacemaker's file, for `lrm://`. */
+/** Moves the parameter's value into a secret. If the parameter is `lrm://`, the value comes from Pacemaker's file. */
 export async function stash(call: SecretCall): Promise<void> {
   const { configured, name } = call;
   if (!configured) throw new ToolError("noSuchObject", `${subjectOf(call)} is not set, so there is nothing to stash.`);
@@ -89,7 +94,7 @@ export async function stash(call: SecretCall): Promise<void> {
     throw new ToolError("exists", `${subjectOf(call)} is a secret already.`);
 
   const edits = (cib: Element) => equivalentValueEdits(cib, call, secretReference(name));
-  // A refusal must come before the secret exists.
+  // A dry run, which throws before the secret is stored if the change would be refused.
   edits(call.cib);
   await store(call, isInFile ? await readValue(call) : configured);
   await refer(call, "stash", edits);
@@ -120,7 +125,7 @@ export async function remove(call: SecretCall): Promise<void> {
   await deleteIfUnused(call, after);
 }
 
-/** The nodes fetch what they lack by themselves, so this only reports what is left. */
+/** Reports the secrets that some node lacks. It copies nothing, because the nodes fetch missing secrets themselves. */
 export async function sync(context: ToolContext): Promise<Exit> {
   const { secrets } = await listSecrets(await context.process().session());
   const missing = secrets.filter(({ missingOn }) => missingOn.length > 0);
@@ -170,7 +175,7 @@ function usersOf(cib: Element, name: string): string[] {
     .map(ownerId);
 }
 
-/** A command for one parameter must not change the value of another. */
+/** Stores the secret's value. Refuses if another parameter uses the same secret, whose value would change too. */
 async function store(call: SecretCall, value: string): Promise<void> {
   const { name, cib, session, usesCib } = call;
   const users = usersOf(cib, name);
@@ -183,7 +188,7 @@ async function store(call: SecretCall, value: string): Promise<void> {
   if (unconfirmed.length > 0) warn(call, formatAbsent(unconfirmed));
 }
 
-/** A secret that has a name of the operator's choice stays. */
+/** Deletes the secret if no parameter uses it, unless an operator has given it another name than cibsecret would. */
 async function deleteIfUnused(call: SecretCall, cib: Element): Promise<void> {
   const { name, session } = call;
   const isOwn = name === pacemakerSecretName(call) && secretRecords(cib).has(name);
@@ -202,7 +207,7 @@ async function refer(call: SecretCall, verb: string, editsOf: (cib: Element) => 
   }
 }
 
-/** Returns the changed CIB. The summary is kept in the history, so it has no value. */
+/** Changes the parameter, and returns the new CIB. The summary omits the value, because the history keeps it. */
 async function apply(call: SecretCall, verb: string, editsOf: (cib: Element) => readonly CibEdit[]): Promise<Element> {
   const { session, resource, parameter, configured } = call;
   const edit = (cib: Element) => {

@@ -1,7 +1,8 @@
 // Replaces a parameter's value by one that means the same, such as a password by the reference to it, without a
 // restart.
 //
-// The same change gives the operation history the digests of the new value. See docs/internals/replicated-state.md.
+// The scheduler restarts a resource whose parameters differ from the digests in its operation history, so the same
+// change also updates those digests. See docs/internals/replicated-state.md.
 
 import { planChange } from "../../client/change/plan.ts";
 import type { SecretParameter } from "../../client/pacemaker-secrets.ts";
@@ -31,8 +32,8 @@ export function equivalentValueEdits(cib: Element, { resource, parameter }: Secr
 }
 
 /**
- * An entry that was outdated before keeps its digests, and so its restart. Monitors are rescheduled, which disturbs
- * nothing.
+ * Updates the digests that only this change makes outdated. An entry that was outdated before keeps its digests, so its
+ * restart still happens. Recurring monitors are skipped: the cluster reschedules them, which disturbs nothing.
  */
 function digestEdits(before: Element, after: Element): CibEdit[] {
   const options = { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone };
@@ -40,7 +41,7 @@ function digestEdits(before: Element, after: Element): CibEdit[] {
   const next = define(after, options);
   const nodes = new Map(observe(old).nodes.map((node) => [node.name, node]));
   const [oldPrimitives, nextPrimitives] = [old, next].map(
-    ({ primitives }) => new Map(primitives.map((one) => [one.id, one])),
+    ({ primitives }) => new Map(primitives.map((primitive) => [primitive.id, primitive])),
   );
 
   return historyPlaces(before).flatMap(({ nodeName, history, path }) => {
