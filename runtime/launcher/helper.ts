@@ -1,5 +1,5 @@
-// Becomes a file in dist/ for each thread and helper process, such as pulse.mjs. It starts the entry point of that
-// name.
+// The launcher of worker threads and helper processes. The build writes a copy to dist/ for each of them, such as
+// pulse.mjs. A copy starts the entry point that has its own file name.
 
 import { PackedProgram } from "./packed-program.ts";
 

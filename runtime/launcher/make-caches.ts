@@ -1,6 +1,8 @@
-// `make-caches.ts DIST`: writes the code caches of the packed programs, for the Node.js that runs it. V8 compiles a
-// function at its first call, so this first runs some typical commands. They reach no real node and write nothing;
-// their output is of no interest.
+// `make-caches.ts DIST`: writes V8's code caches for the packed programs (packed-program.ts), so that commands start
+// faster. The caches fit only the Node.js that runs this script.
+//
+// V8 compiles a function at its first call, so the script first runs some typical commands. They reach no real node and
+// write nothing, and their output is ignored.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,7 +19,7 @@ const CIB = `<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacem
 <operations><op id="web-m" name="monitor" interval="10s"/></operations></primitive></resources><constraints/></configuration>
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`;
 
-/** esbuild gives a hash to all chunks but the entry points, which would start their programs. */
+/** Matches the chunks that are safe to load. An entry point would start its program, and has no hash in its name. */
 const LIBRARY_CHUNK = /-[A-Z0-9]{8}\.mjs$/;
 
 async function makeCache(dist: string, name: string, commands: readonly (readonly string[])[]): Promise<void> {
@@ -59,7 +61,7 @@ try {
     ["crm_resource", "--list"],
     ["crm_simulate", "--xml-file", cib, "--simulate"],
   ]);
-  // The commands have set theirs.
+  // Discard the exit code that the sample commands have set.
   process.exitCode = 0;
 } finally {
   node.close();

@@ -1,5 +1,5 @@
-// The file format of a pack: named parts, of which a reader reads only those that it needs. It is the length of the
-// index, the index as JSON, and the parts.
+// Reads and writes packs. A pack is an archive of named parts, each of which can be read alone. The launcher keeps a
+// program's code and its code cache in packs. The file holds the length of the index, the index as JSON, and the parts.
 
 // An `import` of node:fs would also load its streams and promises.
 const { fstatSync, openSync, readSync, writeFileSync } = process.getBuiltinModule("node:fs");
@@ -19,7 +19,7 @@ export interface Pack {
   readonly read: (name: string) => Buffer | undefined;
 }
 
-/** The file stays open, so a program keeps its own release when another one is installed. */
+/** Opens a pack and never closes it, so a running program keeps reading the same release after an upgrade. */
 export function openPack(path: string): Pack {
   const file = openSync(path, "r");
   const { size } = fstatSync(file);

@@ -1,8 +1,9 @@
-// Runs a program from its pack, NAME.pack, which holds its chunks as CommonJS functions. Node's loader of ES modules
-// takes several times as long, and accepts no code cache from a read-only installation. See
-// docs/internals/optimisations.md.
+// Runs a built program from NAME.pack, an archive (pack.ts) of the bundler's output files ("chunks"), each converted to
+// a CommonJS function. This replaces Node's loader of ES modules, which takes several times as long, and accepts no V8
+// code cache from a read-only installation. See docs/internals/optimisations.md.
 //
-// A command never writes a cache, and reads it only from the program's directory, so the cache adds no trust.
+// A command never writes a cache, and reads it only from the program's directory, so the cache is as trustworthy as the
+// program itself.
 
 import type { Script } from "node:vm";
 import { openPack, type Pack } from "./pack.ts";
@@ -29,7 +30,9 @@ type Chunk = (module: { exports: Exports }, require: (name: string) => unknown, 
 
 export class PackedProgram {
   readonly sources: Pack;
-  /** V8 accepts only its own code, so each build of Node.js has its own file. */
+  /**
+   * The file of the code cache. Each build of Node.js has a separate file, because V8 accepts only code that it made.
+   */
   readonly cachePath: string;
   readonly #directory: string;
   readonly #path: string;
@@ -82,16 +85,16 @@ export class PackedProgram {
 }
 
 /**
- * Two builds of one release may lay out V8's heap differently, which V8 does not always check. Their sizes tell them
- * apart.
+ * Identifies the running build of Node.js. Two builds of one release may lay out V8's heap differently, which V8 does
+ * not always check, so the name includes the size of the executable.
  */
 function nodeBuild(): string {
   return `${process.version}-${process.arch}-${statSync(process.execPath, { throwIfNoEntry: false })?.size}`;
 }
 
 /**
- * V8 checks only the length of the source, so the cache of another build must not reach it. Without a cache, the
- * program merely starts more slowly.
+ * Opens the code cache if it was made from the sources with this id. V8 itself checks only the length of the source.
+ * Without a cache, the program merely starts more slowly.
  */
 function openCache(path: string, id: string): Pack | undefined {
   try {
@@ -103,8 +106,8 @@ function openCache(path: string, id: string): Pack | undefined {
 }
 
 /**
- * `import(url)` of a plugin has become a promise of a copy of `require(url)`. The copy keeps `then`, so that promise
- * resolves to the module.
+ * Loads an ES module, such as a plugin, for `require(url)`. The build rewrites `import(url)` to a promise of a copy of
+ * `require(url)`. The copy keeps the `then` that is returned here, so that promise resolves to the module.
  */
 function importing(url: string): PromiseLike<unknown> {
   const module = import(url);
@@ -112,6 +115,7 @@ function importing(url: string): PromiseLike<unknown> {
   return { then: module.then.bind(module) };
 }
 
+/** A proxy for a module, which loads the module when a member is first accessed. */
 function onFirstUse(load: () => object): object {
   let module: object | undefined;
   const loaded = (): object => {

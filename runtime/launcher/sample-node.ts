@@ -1,5 +1,5 @@
-// Stands in for a node while the code cache is made, so that the cache also has the code that checks and prints
-// responses.
+// A fake node with fixed responses, for make-caches.ts. The sample commands connect to it, so that V8's code cache also
+// covers the code that checks and prints responses.
 
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
@@ -39,7 +39,9 @@ function element(name: string, attributes: object, ...children: readonly object[
   return { name, attributes, children };
 }
 
-/** By method. A response only ever gains optional members, so these stay valid. */
+/**
+ * The response to each method of the control API. The samples stay valid, because the API only adds optional members.
+ */
 export const SAMPLE_RESULTS: Readonly<Record<string, object>> = {
   subscribe: { events: [{ epochMs: 0, kind: "operation", code: "start", text: "web runs on n1", severity: "info" }] },
   overview: {

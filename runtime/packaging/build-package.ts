@@ -6,9 +6,9 @@ import { $ } from "zx/core";
 import { type DebianPackage, putControl } from "./tree.ts";
 
 export interface BuildOptions {
-  /** For the package file. */
+  /** The directory to which the package file is written. */
   readonly folder: string;
-  /** For the tree, which is removed afterwards. */
+  /** The directory in which the package's files are assembled. They are removed afterwards. */
   readonly workDirectory: string;
   readonly compression: "none" | "xz";
 }

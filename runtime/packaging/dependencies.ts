@@ -21,8 +21,8 @@ interface Locked {
 }
 
 /**
- * The packages of the lock file for Linux on this processor, without development dependencies. Those that npm has left
- * out here are fetched.
+ * The packages of the lock file for Linux on the processor `arch`, without development dependencies. A package that is
+ * not installed on this machine, such as the binary for another processor, is downloaded.
  */
 export async function dependencies(root: string, arch: string): Promise<readonly Dependency[]> {
   const lock: { readonly packages: Readonly<Record<string, Locked>> } = JSON.parse(

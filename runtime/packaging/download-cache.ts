@@ -1,4 +1,4 @@
-// The cache of what the packages take from others.
+// Caches the third-party software that is downloaded or unpacked for the packages: Node.js and npm packages.
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,10 @@ import { fileURLToPath } from "node:url";
 
 const CACHE = fileURLToPath(new URL("../../node_modules/.cache", import.meta.url));
 
-/** A directory that appears only when it is complete. If it is missing, `fill` writes it, and may use `scratch`. */
+/**
+ * Returns the cached directory of this name. If it is missing, `fill` writes its content, and may use `scratch` for
+ * temporary files. The directory appears only when it is complete.
+ */
 export async function cachedDirectory(
   name: string,
   fill: (directory: string, scratch: string) => Promise<void>,

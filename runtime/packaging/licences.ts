@@ -16,7 +16,7 @@ interface Manifest {
 /** Platform packages have no licence file; their parent package has it. */
 const BELONGS_TO: Readonly<Record<string, string>> = { "@deno": "deno", "@esbuild": "esbuild", "@koromix": "koffi" };
 
-/** Also in subdirectories, and zx's list: a package may contain the code of others. */
+/** Matches licence files. A package may contain the code of others, so subdirectories and zx's list count too. */
 const LEGAL_FILE = /(^|\/)(licen[cs]e|copying|notice|3rd-party-licenses)(-\w+)?(\.md|\.txt)?$/i;
 
 const PACKAGE_DIRECTORY = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/;
@@ -33,7 +33,10 @@ function legalTexts(directory: string): string[] {
     .map((file) => readFileSync(join(directory, file), "utf8").trim());
 }
 
-/** The text for a package that is published without one. The Apache License names no author, so our copy serves. */
+/**
+ * The licence text for a package that is published without it. For Apache-2.0, which names no author, that is our
+ * LICENSE.
+ */
 function suppliedText(root: string, name: string, license: string): string {
   const path = license === "Apache-2.0" ? "LICENSE" : `runtime/packaging/licences/${name}.txt`;
   if (!existsSync(join(root, path)))

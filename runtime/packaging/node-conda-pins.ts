@@ -8,7 +8,7 @@ export interface CondaPackage {
   readonly version: string;
   readonly build: string;
   readonly sha256: string;
-  /** Only these are taken. */
+  /** The files that are copied into Systole's packages. */
   readonly files: readonly string[];
   /** A file in licences/, for a package that is published without its full text. */
   readonly suppliedLicence?: string;

@@ -12,7 +12,7 @@ import { filesBelow, put } from "./tree.ts";
 
 /**
  * micromamba writes a prefix into OpenSSL, which reads its configuration and certificates from PREFIX/ssl. With this
- * one, that is the machine's /etc/ssl, as in the builds of the Node.js project.
+ * prefix, OpenSSL uses the machine's /etc/ssl, as in the builds of the Node.js project.
  */
 const OPENSSL_PREFIX = "/etc";
 

@@ -10,7 +10,7 @@ import { CONDA_NODE_VERSION } from "./node-conda-pins.ts";
 
 export interface NodeRelease {
   readonly version: string;
-  /** It has the two files below, and in lib/ any libraries that the program brings. */
+  /** Contains `program` and `licence`, and in lib/ any shared libraries that come with the program. */
   readonly directory: string;
   readonly program: string;
   readonly licence: string;

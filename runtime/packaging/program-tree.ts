@@ -19,7 +19,7 @@ import type { NodeRelease } from "./node-release.ts";
 import { filesBelow, put } from "./tree.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const OWN = join(ROOT, "runtime/packaging");
+const PACKAGING = join(ROOT, "runtime/packaging");
 $.cwd = ROOT;
 
 /** The summary, then the lines of the long description. */
@@ -30,7 +30,7 @@ export const DESCRIPTION = [
   "configuration.",
 ];
 
-/** It duplicates the binary of the platform package. */
+/** An npm package that is left out, because it duplicates the binary of its platform package (@deno/…). */
 const DUPLICATE_PACKAGE = "deno";
 
 const manifest: { readonly files: readonly string[] } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
@@ -39,20 +39,20 @@ const manifest: { readonly files: readonly string[] } = JSON.parse(readFileSync(
 const PROGRAM = ["package.json", ...manifest.files.filter((pattern) => !pattern.startsWith("!"))];
 
 /**
- * Our source maps, the code caches of the Node.js that ran the build, libraries for another libc, and npm's link to
- * this machine's esbuild.
+ * The files that are not packaged: our source maps, the code caches of the Node.js that ran the build, libraries for
+ * another libc, and npm's link to this machine's esbuild.
  */
 const UNUSED = /^dist\/.*\.(map|cache)$|\/musl_\w+\/|^node_modules\/esbuild\/bin\//;
 
 /**
- * The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not
- * have.
+ * The only files in node_modules/ that stay executable. The other executables are scripts that need a system-wide
+ * Node.js, which the machine may lack.
  */
 const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|@esbuild\/[^/]+\/bin\/esbuild)$/;
 
 /**
- * Node.js finds its libraries relative to itself, and the container of a bundle gets only dist/ and node_modules/ of a
- * release. So both lie here, and bin/node is a link.
+ * Where Node.js and its libraries are installed; bin/node is a link. Node.js finds its libraries relative to itself,
+ * and the container of a bundle resource gets only dist/ and node_modules/ of a release.
  */
 const NODE_DIRECTORY = "node_modules/.node";
 
@@ -115,8 +115,8 @@ function putNode(release: string, node: NodeRelease): void {
 }
 
 /**
- * Only the Node.js of the package can write its caches. The script is bundled, because tsx would need that
- * architecture's esbuild.
+ * Writes V8's code caches. Only the packaged Node.js can write them, so it is emulated if it is for another
+ * architecture. The script is bundled first, because tsx would need that architecture's esbuild.
  */
 async function putCaches(release: string, architecture: Architecture): Promise<void> {
   const script = join(release, "make-caches.mjs");
@@ -140,12 +140,12 @@ export async function putProgram(
   putNode(release, node);
   if (hasCaches) await putCaches(release, architecture);
 
-  put(release, "bin/prune-copies", join(OWN, "debian/prune-copies"), 0o755);
-  put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
+  put(release, "bin/prune-copies", join(PACKAGING, "debian/prune-copies"), 0o755);
+  put(tree, "usr/bin/systole", join(PACKAGING, "debian/systole"), 0o755);
   for (const unit of ["systole.service", "systole-patch.service", "systole-remote.service", "systole-web.service"])
-    put(tree, `usr/lib/systemd/system/${unit}`, join(OWN, unit));
-  put(tree, "usr/lib/firewalld/services/systole.xml", join(OWN, "systole-firewalld.xml"));
-  for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(OWN, "debian", file));
+    put(tree, `usr/lib/systemd/system/${unit}`, join(PACKAGING, unit));
+  put(tree, "usr/lib/firewalld/services/systole.xml", join(PACKAGING, "systole-firewalld.xml"));
+  for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(PACKAGING, "debian", file));
   for (const directory of PRIVATE) mkdirSync(join(tree, directory), { recursive: true });
   for (const [shell, path] of Object.entries(COMPLETIONS)) {
     const { stdout } = await $`${process.execPath} dist/systole.mjs completion ${shell}`;
@@ -153,7 +153,7 @@ export async function putProgram(
   }
 
   await putManual(tree);
-  put(tree, "usr/share/doc/systole/copyright", join(OWN, "debian/copyright"));
+  put(tree, "usr/share/doc/systole/copyright", join(PACKAGING, "debian/copyright"));
   put(tree, "usr/share/doc/systole/NOTICE", join(ROOT, "NOTICE"));
   const directories = packages.map(({ directory }) => directory);
   const notices = packageLicences(ROOT, directories, {

@@ -25,7 +25,7 @@ export const RPM_REQUIRES: readonly string[] = [
   "grep",
 ];
 
-/** The outer sandbox. Plugins also run without it, and on kernels where it does not work. */
+/** bubblewrap is the outer layer of the plugin sandbox. Plugins also run where it is missing or does not work. */
 export const RECOMMENDS: readonly string[] = ["bubblewrap"];
 
 /** Programs that only some plugins manage or call. */

@@ -10,12 +10,12 @@ import { COMPLETIONS, CONFFILES, DESCRIPTION, PRIVATE } from "./program-tree.ts"
 import { RECOMMENDS, RPM_REQUIRES } from "./relations.ts";
 import { filesBelow, put } from "./tree.ts";
 
-/** With all that is in them. */
+/** The directories that the RPM owns as a whole. Files elsewhere are listed one by one. */
 const OWNED_DIRECTORIES = ["usr/lib/systole", "usr/share/doc/systole", "usr/share/licenses/systole"];
 const ZSH_COMPLETION = "usr/share/zsh/site-functions/_systole";
 const PAYLOADS = { none: "w0.gzdio", xz: "w6T.xzdio" } as const;
 
-/** `action`: dpkg's arguments. */
+/** A maintainer script of the Debian package as an RPM scriptlet. `action` is the argument that dpkg would pass. */
 function scriptlet(name: string, action: string): string {
   const text = readFileSync(join(import.meta.dirname, "debian", name), "utf8");
   return `set -- ${action}\n${text.replace(/^#!.*\n/, "").replaceAll("%", "%%")}`;
@@ -78,7 +78,7 @@ export async function buildRpm(
     await $`cp -al ${program.tree} ${tree}`;
     mkdirSync(join(tree, dirname(ZSH_COMPLETION)));
     renameSync(join(tree, COMPLETIONS.zsh), join(tree, ZSH_COMPLETION));
-    // Only Debian has a shared copy of this text.
+    // Only Debian has a system-wide copy of the Apache License, so the RPM brings the text.
     put(tree, "usr/share/licenses/systole/LICENSE", join(import.meta.dirname, "../../LICENSE"));
     await $`chmod -R u=rwX,go=rX ${tree}`;
 

@@ -1,4 +1,5 @@
-// The package systole-pacemaker-tools. Its script pacemaker-tools/links puts the programs in Pacemaker's places.
+// Defines the Debian package systole-pacemaker-tools, which provides Pacemaker's commands. Its script
+// pacemaker-tools/links installs them at Pacemaker's paths.
 
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -10,10 +11,10 @@ const SETTINGS = `etc/default/${NAME}`;
 const SOURCES = join(import.meta.dirname, "pacemaker-tools");
 /** The release whose commands the tools follow. Packages depend on Pacemaker with a version. */
 const PROVIDED_VERSION = "2.1.5";
-/** Only run-pcs.py calls it. */
+/** A tool that is not installed in /usr/sbin, because only run-pcs.py calls it. */
 const PCS_HELPER = "systole-pcs";
 
-/** A line of the file "programs". */
+/** The kind and the installed path of a program, as a line of the package's file "programs". */
 function placeOf(name: string): string {
   if (name === "pacemakerd") return `daemon /usr/sbin/${name}`;
   return name.startsWith("pacemaker-") ? `daemon /usr/lib/pacemaker/${name}` : `tool /usr/sbin/${name}`;

@@ -25,7 +25,7 @@ import { versionOf, writeVersion } from "./version.mjs";
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../../..");
 const DIST = join(ROOT, "dist");
 /** The staging directory. It is renamed into place when complete, so nobody sees a partial build. */
-const FRESH = join(ROOT, `dist.${process.pid}`);
+const STAGING = join(ROOT, `dist.${process.pid}`);
 const OLD = join(ROOT, `dist.${process.pid}.old`);
 /** Written last, so its time is that of the last complete build. */
 const STAMP = join(DIST, ".built");
@@ -54,7 +54,7 @@ function pluginEntries() {
 }
 
 const OPTIONS = {
-  outdir: FRESH,
+  outdir: STAGING,
   outExtension: { ".js": ".mjs" },
   bundle: true,
   format: "esm",
@@ -71,14 +71,17 @@ const OPTIONS = {
   logLevel: "warning",
 };
 
-/** A node keeps its source in memory. Names are kept for stack traces. */
-const SHORT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
-
-/** Plugins and the sandbox guest import only modules without I/O (`node:crypto`). */
-const CLOSED = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
+/** Minifies, because a node keeps its source in memory. Names are kept for stack traces. */
+const MINIFIED = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 
 /**
- * These are bundled into users' code, which must run in the sandbox: see runtime/plugin-host/package/release-module.ts.
+ * For plugins and the code inside the sandbox. They import only built-in modules without I/O, such as `node:crypto`.
+ */
+const WITHOUT_IO = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
+
+/**
+ * For the libraries that are bundled into users' code, and so must run in the sandbox. See
+ * runtime/plugin-host/package/release-module.ts.
  */
 const MODULE_OPTIONS = {
   entryPoints: {
@@ -87,7 +90,7 @@ const MODULE_OPTIONS = {
     "config-reading": "runtime/config/reading.ts",
   },
   absWorkingDir: ROOT,
-  outdir: FRESH,
+  outdir: STAGING,
   outExtension: { ".js": ".mjs" },
   bundle: true,
   format: "esm",
@@ -100,7 +103,7 @@ const MODULE_OPTIONS = {
 /** An executable for each of Pacemaker's tools (runtime/pacemaker-tools/). */
 async function writeTools() {
   const client = join(ROOT, "runtime/api/tool-client");
-  const folder = join(FRESH, "cluster-tools");
+  const folder = join(STAGING, "cluster-tools");
   await build({
     ...OPTIONS,
     entryPoints: [join(client, "ask.ts")],
@@ -119,31 +122,34 @@ async function writeTools() {
   }
 }
 
-/** For the export condition "deno". They are not bundled, because that would change the order of their imports. */
+/**
+ * Writes the entry points of the test libraries for the export condition "deno". They are not bundled, because bundling
+ * would change the order of their imports.
+ */
 function writeDenoEntries() {
   const imports = 'import "./kit-deno-permissions.mjs";\nimport "./kit-deno.mjs";\n';
   for (const name of ["sdk-testing", "testing"])
-    writeFileSync(join(FRESH, `${name}-deno.mjs`), `${imports}export * from "./${name}.mjs";\n`);
+    writeFileSync(join(STAGING, `${name}-deno.mjs`), `${imports}export * from "./${name}.mjs";\n`);
 }
 
-/** Lets a node list and describe the bundled plugins without starting them. */
+/** Writes a summary of each bundled plugin, so that a node can list and describe the plugins without starting them. */
 async function writeSummaries() {
   const { writeSummary } = await tsImport("../../plugin-host/catalogue/bundled.ts", import.meta.url);
-  for (const name of Object.keys(pluginEntries())) await writeSummary(join(FRESH, `${name}.mjs`));
+  for (const name of Object.keys(pluginEntries())) await writeSummary(join(STAGING, `${name}.mjs`));
 }
 
-/** Call it after the last bundle. */
+/** Writes the licences of all libraries that were bundled so far, so it must run after the last bundle. */
 async function writeLicences() {
   const { BUNDLED_LICENCES, bundledLicences } = await tsImport("../licences.ts", import.meta.url);
-  writeFileSync(join(FRESH, BUNDLED_LICENCES), bundledLicences(ROOT, bundledFiles()));
+  writeFileSync(join(STAGING, BUNDLED_LICENCES), bundledLicences(ROOT, bundledFiles()));
 }
 
 /** Writes a pack with these entry points, and a launcher for each. */
 async function writePack(name, entryPoints, plugins) {
   // Dynamic imports (undici) stay lazy.
-  const split = { ...OPTIONS, ...SHORT, plugins, splitting: true, sourcesContent: false, write: false };
+  const split = { ...OPTIONS, ...MINIFIED, plugins, splitting: true, sourcesContent: false, write: false };
   const { outputFiles } = await build({ ...split, entryPoints });
-  await packProgram(FRESH, name, outputFiles, OPTIONS.banner.js);
+  await packProgram(STAGING, name, outputFiles, OPTIONS.banner.js);
 
   const launcherOf = (out) => join(ROOT, `runtime/launcher/${out === name ? name : "helper"}.ts`);
   const launchers = Object.keys(entryPoints).map((out) => ({ in: launcherOf(out), out }));
@@ -180,11 +186,13 @@ async function writeStandaloneRuntimes() {
     });
 }
 
-/** Two renames, so a program that starts meanwhile finds either the old build or the new one. */
+/**
+ * Replaces dist/ by the staging directory. It only renames, so a program that starts meanwhile sees no partial build.
+ */
 function putInPlace() {
   try {
     if (existsSync(DIST)) renameSync(DIST, OLD);
-    renameSync(FRESH, DIST);
+    renameSync(STAGING, DIST);
   } catch (error) {
     // A concurrent build of the same sources finished first.
     if (!["ENOENT", "ENOTEMPTY", "EEXIST"].includes(error.code)) throw error;
@@ -216,28 +224,31 @@ else {
     const plugins = [await precompiledResponses()];
     await writePack("systole", programs, plugins);
     await writePack("pacemaker-tools", { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") }, plugins);
-    writeVersion(FRESH, version);
-    // Separately: as one more of the programs, it would split them into more chunks to load.
-    await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
+    writeVersion(STAGING, version);
+    // The client library is built separately. In the pack, it would split the programs into more chunks to load.
+    await build({ ...OPTIONS, ...MINIFIED, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
+
     // Each plugin is one self-contained file.
-    await build({ ...CLOSED, entryPoints: pluginEntries() });
+    await build({ ...WITHOUT_IO, entryPoints: pluginEntries() });
     await writeSummaries();
     await build({
-      ...CLOSED,
+      ...WITHOUT_IO,
       minify: true,
       entryPoints: {
         guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts"),
         "kit-mirror": join(ROOT, "runtime/plugin-host/kit/mirror/main.ts"),
       },
     });
+
     await writeStandaloneRuntimes();
     await writeTools();
-    await buildConsole(ROOT, join(FRESH, "console"));
+    await buildConsole(ROOT, join(STAGING, "console"));
     for (const file of ["systole.service", "systole-patch.service", "systole-firewalld.xml"])
-      copyFileSync(join(ROOT, "runtime/packaging", file), join(FRESH, file));
+      copyFileSync(join(ROOT, "runtime/packaging", file), join(STAGING, file));
     await build(MODULE_OPTIONS);
     // Copied as sources, so the plugin bundler can drop what a plugin does not use.
-    cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });
+    cpSync(join(ROOT, "sdk/standard"), join(STAGING, "standard"), { recursive: true });
+
     const testing = {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
       "sdk-testing-register": join(ROOT, "sdk/testing/register.ts"),
@@ -253,15 +264,17 @@ else {
     // Split, so that they share the test kits and their state.
     await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false, define });
     writeDenoEntries();
+
     await writeLicences();
-    writeTypes(compiler, ROOT, join(FRESH, "types"));
-    makeCaches(ROOT, FRESH);
+    writeTypes(compiler, ROOT, join(STAGING, "types"));
+    makeCaches(ROOT, STAGING);
+
     // Stamped with the start time, so a change during the build triggers the next one.
-    const stamp = join(FRESH, basename(STAMP));
+    const stamp = join(STAGING, basename(STAMP));
     writeFileSync(stamp, `${started.toISOString()}\n`);
     utimesSync(stamp, started, started);
     putInPlace();
   } finally {
-    for (const folder of [FRESH, OLD]) rmSync(folder, { recursive: true, force: true });
+    for (const folder of [STAGING, OLD]) rmSync(folder, { recursive: true, force: true });
   }
 }

@@ -1,4 +1,5 @@
-// Packs the chunks of a program for runtime/launcher/, which starts it quickly. See docs/internals/optimisations.md.
+// Converts the chunks (esbuild's output files) of a program from ES modules to CommonJS functions, and writes them to
+// one archive, the pack. runtime/launcher/ starts a program quickly from its pack. See docs/internals/optimisations.md.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -34,8 +35,8 @@ export async function precompiledResponses() {
 }
 
 /**
- * esbuild would export through getters, which are slow to load and to call. No export changes later
- * (test/tidy.test.ts), so an object will do. A chunk has at most one `export`, its last statement.
+ * Rewrites a chunk's `export`, its last statement, to a plain object. esbuild would export through getters, which are
+ * slow to load and to call. An object is enough, because no export is ever reassigned (test/tidy.test.ts).
  */
 function withPlainExports(text) {
   return text.replace(/\bexport\s*\{([^}]*)\};\s*$/, (_, list) => {
@@ -45,8 +46,9 @@ function withPlainExports(text) {
 }
 
 /**
- * esbuild would look an import up in its chunk's exports at each use. A variable is faster, and takes less source and
- * bytecode. `__ld` becomes `require`; with that name, the text keeps its length for the source map.
+ * Rewrites imports from other chunks to variables. esbuild would look an import up at each use, which is slower and
+ * takes more source and bytecode. `__ld` later becomes `require`; the short name keeps the length of the text, and so
+ * the source map, unchanged.
  */
 function withPlainImports(text) {
   return text.replace(/\bimport(?:(\{[^}]*\})from)?("\.\/chunk-\w+\.mjs")/g, (_, list, chunk) => {
@@ -56,8 +58,8 @@ function withPlainImports(text) {
 }
 
 /**
- * esbuild also breaks a line within a string. A code such as "not-found" stays whole, so that a search of the pack finds
- * it. That shifts the next line against its source map by those few columns.
+ * Moves esbuild's line breaks out of error codes such as "not-found", so that a search of the pack finds them. The next
+ * line is then a few columns off its source map.
  */
 function withWholeCodes(text) {
   return text.replace(/(?<="[a-z0-9-]+)\\\n([a-z0-9-]+)(?=")/g, "$1\\\n");

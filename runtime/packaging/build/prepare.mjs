@@ -2,7 +2,7 @@
 //
 // To prepare a clone, npm runs `npm install` in it, and that process inherits --global. So it installs none of the
 // build's tools, and it replaces the destination by a link to the temporary clone. This script repairs both.
-// `bundleDependencies` in package.json belongs to the repair: npm unpacks such a package before its dependencies, so
+// The repair needs `bundleDependencies` in package.json: npm unpacks such a package before its dependencies, so
 // nothing is being written to the destination meanwhile.
 // That is the only reason why acorn, which the build bundles, is not a development dependency.
 

@@ -36,12 +36,15 @@ function sourceOf(file: string): Source {
   return source;
 }
 
-/** Undefined for a package. */
+/** The parsed file that a relative import names; undefined for the import of a package. */
 function importedSource({ file }: Source, specifier: string): Source | undefined {
   return specifier.startsWith(".") ? sourceOf(join(dirname(file), specifier)) : undefined;
 }
 
-/** `member`: of a default import, which has the named exports as its members. */
+/**
+ * Whether a name in a file refers to a stub, following imports. If the name is a default import, `member` selects the
+ * named export.
+ */
 function isStandInName(source: Source, name: string, member?: string): boolean {
   const definition = source.definitions.get(name);
   if (definition !== undefined) return isStandIn(source, definition);
@@ -55,7 +58,7 @@ function isStandInName(source: Source, name: string, member?: string): boolean {
   return false;
 }
 
-/** A function that never returns, one that makes such functions, or something made of them. */
+/** Whether an expression is a stub: a function that never returns, a factory of stubs, or a value built from stubs. */
 function isStandIn(source: Source, node: Node): boolean {
   const textOf = (part: Node | null | undefined) => (part ? source.text.slice(part.start, part.end) : "");
   switch (node.type) {
@@ -72,7 +75,8 @@ function isStandIn(source: Source, node: Node): boolean {
     case "ObjectExpression": {
       const { properties } = node;
       return (
-        properties.length > 0 && properties.every((one) => one.type === "Property" && isStandIn(source, one.value))
+        properties.length > 0 &&
+        properties.every((property) => property.type === "Property" && isStandIn(source, property.value))
       );
     }
     default:
@@ -80,6 +84,7 @@ function isStandIn(source: Source, node: Node): boolean {
   }
 }
 
+/** The exports of a file that are not stubs. */
 function workingIn(source: Source): string[] {
   const entries = source.module.staticExports.flatMap((statement) => statement.entries).filter(({ isType }) => !isType);
   const names = entries.flatMap(({ exportName: { name, kind }, localName, importName, moduleRequest }) => {

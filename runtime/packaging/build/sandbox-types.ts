@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { type Node, parseSync } from "oxc-parser";
 import { isGlobal, workingExports, workingZxExports } from "./sandbox-surface.ts";
 
-/** Node's own declaration of a module moves behind this prefix. */
+/** The prefix under which the original declaration of a restricted module stays importable. */
 const ORIGINAL = "node-original:";
-/** Declared with `export =`, so that they have no named types to keep. */
+/** The modules that are declared with `export =`, and so have no named types to keep. */
 const ASSIGNED = ["console", "module", "test"];
 
 interface Edit {
@@ -44,6 +44,7 @@ function globalEdits(statements: readonly Node[], areGlobal: boolean): Edit[] {
   });
 }
 
+/** Whether some of a module's exports do not work in the sandbox. */
 const isRestricted = (name: string): boolean => workingExports(name) !== "all";
 
 /** Moves the restricted modules behind the prefix, and adds their names to `restricted`. */
@@ -58,6 +59,7 @@ function rewrite(file: string, text: string, restricted: Set<string>): string {
   });
 }
 
+/** The declaration that replaces a restricted module: all of its types, but only the values that work. */
 function facadeBody(name: string): string {
   const working = [...workingExports(name)];
   if (name === "process") {
@@ -77,7 +79,7 @@ function facade(name: string): string {
 
 function copyDeclarations(from: string, to: string, edit: (file: string, text: string) => string): void {
   for (const file of readdirSync(from, { recursive: true, encoding: "utf8" })) {
-    // Those for old compilers are not needed.
+    // The directories ts5* hold declarations for old compilers.
     if (!file.endsWith(".d.ts") || file.startsWith("ts5")) continue;
     mkdirSync(dirname(join(to, file)), { recursive: true });
     writeFileSync(join(to, file), edit(file, readFileSync(join(from, file), "utf8")));
@@ -92,7 +94,7 @@ function writeNodeTypes(directory: string): void {
   );
   const facades = [...restricted].sort().map(facade).join("");
   writeFileSync(join(directory, "sandbox.d.ts"), `${facades}declare var process: typeof import("node:process");\n`);
-  // Without it, an ES module that asks for the types "node" would get Node's own as well.
+  // Without this file, an ES module that asks for the types "node" would get the unrestricted types as well.
   writeFileSync(join(directory, "package.json"), '{ "type": "commonjs", "types": "index.d.ts" }\n');
   copyFileSync(join(source, "LICENSE"), join(directory, "LICENSE"));
 }

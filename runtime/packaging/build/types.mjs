@@ -22,7 +22,7 @@ const OPTIONS = [
 
 const RELATIVE_IMPORT = /(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g;
 
-/** Throws if the development dependencies are missing, which also hold the libraries to bundle. */
+/** The path of tsc. Throws if the development dependencies are missing, which also include the libraries to bundle. */
 export function findCompiler() {
   try {
     return join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin/tsc");
@@ -34,8 +34,8 @@ export function findCompiler() {
 }
 
 /**
- * Half the CPU time of the defaults, with which each thread infers the same types again and the compiler's Go runtime
- * collects garbage often.
+ * Runs tsc on one thread and with less garbage collection, which halves its CPU time. By default, each thread infers
+ * the same types again, and the compiler's Go runtime collects garbage often.
  */
 function compile(compiler, root, options) {
   const settings = { cwd: root, env: { ...process.env, GOGC: "400" }, stdio: ["ignore", "inherit", "inherit"] };
@@ -51,7 +51,10 @@ const TESTING = [
   ...["bmc", "http-switch", "outlets", "pdu", "redfish", "serve"].map((name) => `devices/${name}`),
 ];
 
-/** Uses the project's settings: in a fresh checkout, only they say where `systole/sdk` is. */
+/**
+ * Emits the declarations of `systole/testing` and the client library. It extends the project's tsconfig.json, because
+ * in a fresh checkout nothing else says where `systole/sdk` is.
+ */
 function emitRuntimeTypes(compiler, root, folder, outDir) {
   const settings = join(folder, "runtime.json");
   // `npm run check` checks the types; doing it here too would double the time of a build.
@@ -80,7 +83,7 @@ function copyReachable(from, to, file) {
     copyReachable(from, to, join(dirname(file), `${path}.d.ts`));
 }
 
-/** Only the public files: the simulator behind them stays hidden. */
+/** Copies the declarations of the public files of `systole/testing`. Throws if they import a private file. */
 function writeTestingTypes(emitted, folder) {
   mkdirSync(join(folder, "cluster/devices"), { recursive: true });
   for (const name of TESTING) {

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Fixed: git's own abbreviation differs between clones. */
+/** A fixed length, because git's own abbreviation differs between clones. */
 const COMMIT_DIGITS = 7;
 /** `git archive` replaces this with the commit: see .gitattributes. */
 const ARCHIVED_COMMIT = "$Format:%H$";
@@ -35,7 +35,8 @@ export function versionOf(root, sources) {
 }
 
 /**
- * The version is in no bundle, so a commit that changes no source needs no new build. runtime/os/version.ts reads it.
+ * Writes the file `version`, which runtime/os/version.ts reads. No bundle contains the version, so a commit that
+ * changes no source needs no new build.
  */
 export function writeVersion(directory, version) {
   const file = join(directory, "version");
