@@ -11,7 +11,9 @@ export interface PlanDifferences {
   /** The reference has one operation wait for another, directly or not, and the plan does not. */
   readonly unordered: readonly string[];
   readonly deadlock: readonly string[];
-  /** The additional waits of a plan whose longest chain of operations is longer. It is equivalent all the same. */
+  /**
+   * The plan's additional waits, if they make its longest chain of operations longer. They do not affect equivalence.
+   */
   readonly slower: readonly string[];
 }
 
@@ -34,8 +36,9 @@ export interface PlanOperation {
 
 interface Plan {
   readonly operations: readonly PlanOperation[];
-  /** Each operation without its attributes. */
+  /** The name of each operation without its attributes. This map and `waits` are keyed by `PlanOperation.text`. */
   readonly names: ReadonlyMap<string, string>;
+  /** The operations for which each operation waits, directly or not. */
   readonly waits: ReadonlyMap<string, ReadonlySet<string>>;
   /** Undefined if the plan cannot finish. */
   readonly longestChain: number | undefined;
@@ -168,7 +171,7 @@ function without(operations: readonly PlanOperation[], others: readonly PlanOper
   });
 }
 
-/** Only operations that both plans have are considered. */
+/** The orderings that `plan` has and `other` lacks. Only operations that both plans have are considered. */
 function waitsOnlyIn(plan: Plan, other: Plan): string[] {
   return [...plan.waits].flatMap(([then, awaited]) =>
     [...awaited]

@@ -59,8 +59,8 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
 }
 
 /**
- * For what may be a part of a configuration, or a patch set: unless it is a whole <cib>, all its comments are kept. @throws
- * XmlError
+ * Parses text that may be a part of a configuration, or a patch set. Unless it is a whole <cib>, all comments are kept.
+ * @throws XmlError
  */
 export function parseXmlFragment(text: string): Element {
   return parse(text, DEFAULT_XML_LIMITS, true);
@@ -168,8 +168,8 @@ function write(node: Element, indent: string | undefined, margin: string, parts:
 }
 
 /**
- * Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases
- * let into a CIB.
+ * Escapes an attribute value, including line ends and tabs, so that they survive parsing. It also replaces characters
+ * that XML forbids, which older releases let into a CIB.
  */
 export function escapeXml(value: string): string {
   return escapeAttribute(sanitizeValue(value));

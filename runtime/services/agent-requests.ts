@@ -6,7 +6,7 @@ import type { Moment } from "../model/cib/moment.ts";
 import { parametersByNode } from "../model/cib/node-attributes.ts";
 import { baseId, readParameters, readPrimitive } from "../model/cib/resources.ts";
 
-/** Undefined for a fence device, and for a resource that is not configured. */
+/** The resource's parameters on `node`. Undefined for a fence device, and for a resource that is not configured. */
 export function parametersOn(
   node: string,
   instance: string,

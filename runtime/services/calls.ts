@@ -43,18 +43,26 @@ export type AgentErrorCode = Extract<AgentOutcome, { outcome: "error" }>["code"]
 export type ParameterNotes = NonNullable<AgentOutcome["notes"]>;
 
 /**
- * The plugin's sandbox is still starting, or a monitor was lost with the spawner. Only the executor gets this outcome.
- * It retries, and does not count the lost time.
+ * A timeout that is not the agent's fault: the plugin's sandbox is still starting, or a monitor was lost with the
+ * spawner (the helper process that runs programs). Only the executor gets this outcome. It retries the call, and does
+ * not count the lost time.
  */
 export type StillStarting = Extract<AgentOutcome, { isStarting: true }>;
 
-/** Marks the probe of a deleted resource. It has no parameters: the host remembers those of the start. */
+/**
+ * Marks the probe of a deleted resource. The probe has no parameters: the host remembers those of the start.
+ *
+ * This and the following marks are meta attributes of an agent call.
+ */
 export const DELETED_PROBE = "systole_deleted";
 
 /** Marks a probe on a node that is back after its fence, which has ended all unfinished operations. */
 export const FENCED_PROBE = "systole_fenced";
 
-/** Marks the stop of a copy that the cluster has neither started nor found. It is no operation. */
+/**
+ * Marks the stop of a stray copy: a service that runs although the cluster has neither started it nor found it by a
+ * probe. Such a stop is not an operation, so it leaves no history.
+ */
 export const STRAY_STOP = "systole_stray";
 
 /** Marks the reload that an operator has requested: the service rereads its files, and no parameter changes. */
@@ -63,7 +71,7 @@ export const REQUESTED_RELOAD = "systole_requested_reload";
 /** Marks a monitor that only answers a question. The agent's scores, attributes, state and report are dropped. */
 export const UNRECORDED_MONITOR = "systole_unrecorded";
 
-/** Marks a call whose sender understands a monitor that cannot tell. A member of 0.3.0 does not. */
+/** Marks a call whose sender accepts the answer "state unknown" from a monitor. A member of 0.3.0 does not. */
 export const TAKES_UNKNOWN = "systole_takes_unknown";
 
 /** A probe found the service running with other parameters or another agent than configured. */

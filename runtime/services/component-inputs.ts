@@ -24,7 +24,7 @@ export interface RouterDeps {
   report(event: UntimedEvent): void;
   quorumChanged(quorumState: QuorumState): void;
   deviceOutcome(id: number, outcome: DeviceOutcome): void;
-  /** Terminates the node. */
+  /** Terminates the node. Without `leavesCleanly`, the other nodes must fence it. */
   selfTerminate(code: string, text: string, leavesCleanly: boolean): void;
 }
 
@@ -44,7 +44,7 @@ export type ComponentInput =
 /** The components that request CIB changes. */
 export type Requester = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster" | "tickets";
 
-/** In tick order. */
+/** All components, in the order in which they get a tick. */
 export const COMPONENTS = [
   "tickets",
   "kernel",

@@ -52,7 +52,7 @@ export class Components {
   readonly tickets: Tickets;
   readonly config: NodeMachineConfig;
   readonly rules: RuleClock;
-  /** The component that awaits each change, by request id. Other changes were requested from outside. */
+  /** The component that awaits each CIB change, by request id. A change that is not listed came from outside. */
   readonly requesters = new Map<string, Requester>();
   /** The time of the current step. */
   nowMs = 0;
@@ -150,13 +150,17 @@ export class Components {
     };
   }
 
-  /** Changes requested by a component of the coordinator itself bypass the guard. */
+  /**
+   * On the coordinator: checks a proposed change, and returns the CIB to commit or a refusal. Changes requested by the
+   * coordinator's own components skip the first check (guard.ts).
+   */
   #admit(change: ProposedChange): Element | ConfigurationProblem {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
     const next = isOwn ? change.next : guardChange(this.config, change);
     if ("code" in next) return next;
 
-    // The roster service decides by the committed request, which the end of the unfenced mode may be about to replace.
+    // The roster service bases its changes on the committed quorum request. Refuse such a change if an uncommitted one,
+    // such as the end of the unfenced mode, has replaced that request.
     const requestIn = (cib: Element) => JSON.stringify(quorumRequestOf(cib));
     const isOfRoster = isOwn && this.requesters.get(change.request.id) === "roster";
     if (isOfRoster && requestIn(change.previous) !== requestIn(this.kernel.cib))

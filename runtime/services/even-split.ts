@@ -1,5 +1,5 @@
-// Finds the side of an even split that runs the services. It gets a head start: for the arbiter's vote, and in the
-// fence race (fencer/fence-race.ts).
+// Finds the half of an evenly split cluster that runs more services. That half gets a head start, both when it asks
+// for the arbiter's vote and in the fence race (fencer/fence-race.ts).
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId, View } from "../kernel/membership/view.ts";
@@ -12,8 +12,8 @@ import { isActive, isPromoted } from "./controller/status/history.ts";
 type Side = readonly { readonly id: NodeId }[];
 
 /**
- * A promoted instance counts twice, so it decides between two sides that run the same clone. Cached, because two nodes
- * compare after every change of the status.
+ * The weight of one resource on one node: 0 if stopped, 1 if active, 2 if promoted. So the primary decides between two
+ * sides that run the same clone. Cached, because a two-node cluster compares its sides after every status change.
  */
 const historyWeight = memoize((history: Element) => (isActive(history) ? 1 + Number(isPromoted(history)) : 0));
 
@@ -27,9 +27,11 @@ export function runsMoreServices(cib: Element, side: Side, other: Side): boolean
 }
 
 /**
- * How long a half waits before it asks the arbiter. The halves notice a partition less than one detection timeout
- * apart, and a watchdog's lease outlasts three. Only the register decides, so halves that disagree about the services
- * do no harm.
+ * How long this half waits before it asks the arbiter: one detection timeout if the other half runs more services.
+ *
+ * That is long enough, because the halves notice a partition less than one timeout apart. It is short enough, because
+ * a watchdog's lease outlasts three timeouts. The arbiter's register grants only one vote, so it does no harm if the
+ * halves disagree about who runs more.
  */
 export function voteDelayMs(cib: Element, view: View, detectionTimeoutMs: number): number {
   // A half that has just started knows nothing, and lets a running one go first.

@@ -1,5 +1,5 @@
-// Finds nodes that no device can fence even with all others present. Uses the fencer's own device selection, so the two
-// agree.
+// Finds the nodes that no device can fence, even with all other nodes online. It uses the fencer's own device
+// selection, so its result agrees with what the fencer would do.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
@@ -18,6 +18,7 @@ import { levelsFor } from "./fencer/fence.ts";
 /** By node name. */
 type Gaps = ReadonlyMap<string, FenceGap>;
 
+/** Caches the result of `unfenceableNodes`, with the member names for which it was computed. */
 const known = new WeakMap<Configuration, { readonly nodes: string; readonly gaps: Gaps }>();
 
 /** The members, and the remote nodes that a device must fence. A guest is fenced through its host. */
@@ -26,7 +27,10 @@ export function fenceTargets(cib: Element, moment: Moment, members: readonly str
   return [...members, ...remotes.filter(({ kind }) => kind === "remote").map(({ name }) => name)];
 }
 
-/** Among the members `nodes` and the remote nodes. Empty if fencing is disabled. A single member needs no fencing. */
+/**
+ * The nodes that cannot be fenced, among the members `nodes` and the remote nodes. Empty if fencing is disabled. The
+ * only member of a cluster needs no fencing.
+ */
 export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly string[]): Steps<Gaps> {
   const configuration = configurationAt(cib, moment);
   const gaps = new Map<string, FenceGap>();
@@ -38,7 +42,7 @@ export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly 
     if (gap !== undefined) gaps.set(target, gap);
     yield;
   }
-  // Rules in the parameters of a device may depend on transient attributes.
+  // Do not cache if a device's parameters have rules: those may depend on transient attributes.
   if (readDevices(cib, moment).every(({ byNode }) => byNode === undefined)) {
     known.set(configuration, { nodes: nodes.join(" "), gaps });
   }
@@ -110,7 +114,7 @@ function missingLevel(cib: Element, moment: Moment, target: string): FenceGap {
   return { code: "not-listed", text: fix, advice: { cause: "No running fence device lists it.", fix, command } };
 }
 
-/** Warnings about fence agents that use one fixed plug for several nodes. */
+/** Warnings about fence agents that use one fixed plug for several nodes. `only` limits the check to these devices. */
 export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string[], only?: FenceDevice[]): string[] {
   if (!propertiesIn(configurationAt(cib, moment)).fencingEnabled) return [];
   return (only ?? readDevices(cib, moment)).flatMap((device) => {

@@ -1,5 +1,5 @@
-// What may run on a member or a remote node: the one state that tells whether it is safe to take over from.
-// See docs/internals/node-states.md.
+// Derives a node's footprint from the CIB: what may still be running on that member or remote node. The footprint
+// alone decides whether it is safe to take over the node's services. See docs/internals/node-states.md.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
@@ -19,8 +19,9 @@ import { isUnseen } from "./remote/node-state.ts";
 
 export type Footprint =
   | { readonly runs: "nothing" | "anything" }
+  /** The node has stopped cleanly, and left these services running. */
   | { readonly runs: "named"; readonly services: readonly string[] }
-  /** `mark`: the incarnation and the boot that have lost the storage. */
+  /** Storage fencing has cut the node off. `mark`: the incarnation and the boot that have lost the storage. */
   | { readonly runs: "cut-off"; readonly mark: BootMark };
 
 const NOTHING: Footprint = { runs: "nothing" };
@@ -35,7 +36,7 @@ export function footprintOf(cib: Element, id: string): Footprint {
   return state === undefined || isUnseen(state) ? recordedFootprint(cib, id) : footprintIn(state);
 }
 
-/** By the configuration alone, which outlasts a restart of all members. */
+/** The footprint by the configuration alone. Unlike the status, the configuration outlasts a restart of all members. */
 export function recordedFootprint(cib: Element, id: string): Footprint {
   if (cleanlyStoppedIncarnation(cib, id) !== undefined || emptyRemoteNodes(cib).includes(id)) return NOTHING;
 
@@ -46,7 +47,7 @@ export function recordedFootprint(cib: Element, id: string): Footprint {
   return services === undefined ? ANYTHING : keeping(services);
 }
 
-/** Empty unless the node has stopped cleanly. */
+/** The services that the node left running when it stopped. Empty unless it stopped cleanly. */
 export function keptServicesOf(cib: Element, id: string): readonly string[] {
   const footprint = footprintOf(cib, id);
   return footprint.runs === "named" ? footprint.services : [];
@@ -73,7 +74,7 @@ function keeping(services: readonly string[]): Footprint {
 /** Cached, because they are read after every step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, BootMark>>();
 
-/** By node id. Includes those that a new boot has outdated. */
+/** The marks of the nodes that were cut off from storage, by node id. Includes marks that a new boot has outdated. */
 export function cutOffMarks(cib: Element): ReadonlyMap<string, BootMark> {
   const nodes = configSection(cib, "nodes");
   if (nodes === undefined) return new Map();

@@ -1,7 +1,9 @@
-// Stops every service of a fenced node without a coordinator or a plan, whether or not it is configured or managed.
+// Stops every service on a node that learns that it was fenced while it still runs (fence-reaction.ts). This needs no
+// coordinator and no plan, and includes services that are unmanaged or deleted.
 //
-// A service stops after those that depend on it, and a promoted one is demoted first. A failure holds nothing up. A
-// stop may hang on the lost storage, so the order is given up after half of the time: no kill removes an address.
+// A service stops after those that depend on it, and a promoted service is demoted first. A failed stop does not delay
+// the others. A stop may hang on the lost storage, so after half of the time all remaining stops begin at once:
+// killing the processes at the end would not remove a virtual IP.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { idOf } from "../model/cib/elements.ts";
@@ -35,7 +37,7 @@ interface Service {
 }
 
 interface Stop extends Service {
-  /** The primitives that must run longer, also through services of other nodes. */
+  /** The primitives that must stop after this one, including those that it needs through services on other nodes. */
   readonly prerequisites: ReadonlySet<string>;
   state: "waiting" | "running" | "done" | "failed";
   transitionKey?: string;
@@ -60,11 +62,11 @@ export class ForcedStops {
       readCluster(cib, { nowEpochSeconds: Math.floor(epochMs / 1000), md5Hex, timeZoneOffsetMinutes }),
     );
     const deleted = services.map(({ resource }) => baseId(resource.id)).filter((id) => !current.has(id));
-    const eras = [current, ...lastPrerequisites(deleted, stored, { config, epochMs })];
+    const dependencyMaps = [current, ...lastPrerequisites(deleted, stored, { config, epochMs })];
 
     this.#stops = services.map((service) => ({
       ...service,
-      prerequisites: allPrerequisites(baseId(service.resource.id), eras),
+      prerequisites: allPrerequisites(baseId(service.resource.id), dependencyMaps),
       state: "waiting",
     }));
   }
@@ -101,7 +103,7 @@ export class ForcedStops {
     if (stop !== undefined) stop.state = rc === OCF.ok && status === "done" ? "done" : "failed";
   }
 
-  /** Returns the transition key. No plan has the number 0. */
+  /** Runs the operation, and returns its transition key. The key has the transition number 0, which no plan uses. */
   #execute({ resource, parameters }: Service, action: "demote" | "stop", timeoutMs: number): string {
     this.#count += 1;
     const key = { action: this.#count, transition: 0, expectedResult: OCF.ok, coordinator: this.#runId };
@@ -125,7 +127,10 @@ function isOpen({ state }: Stop): boolean {
   return state === "waiting" || state === "running";
 }
 
-/** All with a start record, and what the executor knows without one, such as a start that has only just begun. */
+/**
+ * The services that may be running here: all that have a start record, and those that only the executor knows of, such
+ * as a service whose start has just begun.
+ */
 function servicesOf(config: NodeMachineConfig, name: string, router: StopsRouter, epochMs: number): Service[] {
   const { executor, kernel } = router;
   const moment = momentAt(epochMs, config.timeZoneOffsetMinutes);
@@ -145,9 +150,10 @@ function servicesOf(config: NodeMachineConfig, name: string, router: StopsRouter
   return [...services.values()].sort((a, b) => compareText(a.resource.id, b.resource.id));
 }
 
-function allPrerequisites(id: string, eras: readonly Prerequisites[]): ReadonlySet<string> {
+/** The direct and indirect prerequisites of a primitive, by any of these maps. */
+function allPrerequisites(id: string, maps: readonly Prerequisites[]): ReadonlySet<string> {
   const found = new Set([id]);
-  for (const known of found) for (const era of eras) for (const next of era.get(known) ?? []) found.add(next);
+  for (const known of found) for (const map of maps) for (const next of map.get(known) ?? []) found.add(next);
   found.delete(id);
   return found;
 }

@@ -1,7 +1,8 @@
-// Admission control for client changes, on the coordinator, so that no client of any release can bypass it.
+// Admission control for client changes. It runs on the coordinator, so that no client of any release can bypass it.
 //
-// A replaced configuration keeps the current safety state (model/records/safety-state.ts). An edit aimed directly at
-// that state is refused, because ignoring it would report a false success.
+// It protects the safety state: the records that the cluster keeps in the configuration for its own use
+// (model/records/safety-state.ts). If a client replaces the whole configuration, the current records are kept. An edit
+// aimed directly at such a record is refused, because ignoring it would report a false success.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
@@ -62,10 +63,13 @@ function guardConfiguration(
   const deletion = refusedDeletion(previous, next);
   if (deletion !== undefined) return deletion;
 
-  // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were
-  // listed.
+  // Safety records belong to node ids, so first restore any missing <node>. Prefer the roster to this node's file: a
+  // node that only the file names would be fenced once it is listed.
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
+
+  // Refuse a direct edit of a record that only the cluster writes (it has an `instead`). A node may write its own
+  // watchdog promise, and the records of the secrets that it stores.
   const targeted = new Set(request.edits.flatMap((edit) => targetedNames(edit, previous, next)));
   const isOwnPromise = ({ name, node }: SafetyRecord) =>
     name === WATCHDOG_PROMISE && node?.attributes["id"] === `${from}` && request.id.includes(OWN_REQUEST);
@@ -76,6 +80,9 @@ function guardConfiguration(
       record.kind.instead !== undefined && targeted.has(record.name) && !isOwnPromise(record) && !isOwnSecret(record),
   );
   if (forbidden !== undefined) return `Only the cluster writes ${recordName(forbidden)}. ${forbidden.kind.instead}`;
+
+  // Every other record keeps its value, unless it was edited directly, its node is removed, or it is the plugin lock
+  // in an undo.
   const isOfRemovedNode = ({ node }: SafetyRecord) =>
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
@@ -85,12 +92,15 @@ function guardConfiguration(
 }
 
 /**
- * Up to feature level 4, `cib undo` sends only a whole configuration. Nothing but its reason distinguishes it from
- * `cib apply`.
+ * Recognizes a `cib undo` by its reason. Kept for clients up to feature level 4, which send only a whole configuration,
+ * so that nothing else distinguishes the request from `cib apply`.
  */
 const UNDO_OF_OLDER_CLIENT = /(^| \()undo of change \d+: /;
 
-/** `cluster stop` turns startup fencing off, which is safe only while nothing may start. */
+/**
+ * True if `cluster stop` is in effect, and keeps all services stopped. That command turns startup fencing off, which is
+ * safe only while nothing may start.
+ */
 function holdsServices(cib: Element): boolean {
   return holdOf(cib) !== undefined && propertiesOf(cib, lastWritten(cib)).stopAll;
 }
@@ -128,8 +138,8 @@ const MEMBERSHIP = [
 ];
 
 /**
- * Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is
- * unclean.
+ * Refuses a client's edit of the status that would change whether a node is down, or what still runs there. Only a
+ * fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean.
  */
 function refusedStatus(config: GuardConfig, previous: Element, next: Element): string | undefined {
   if (childNamed(previous, "status") === childNamed(next, "status")) return undefined;

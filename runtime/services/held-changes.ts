@@ -1,5 +1,5 @@
-// Holds CIB changes back from the kernel while the coordinator computes a plan that must not go stale again
-// (controller/planning/background-plan.ts). To their authors this looks like a slow network.
+// Holds CIB changes back from the kernel while the coordinator computes a plan, so that they cannot make that plan
+// stale again (controller/planning/background-plan.ts). To the clients, the delay looks like a slow network.
 
 import type { KernelInput } from "../kernel/messages.ts";
 

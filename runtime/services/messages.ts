@@ -27,7 +27,7 @@ export type ServiceMessage =
 /** A client request other than a CIB change. Forwarded to the coordinator, or to the node whose attribute it sets. */
 export type ServiceRequest = Infer<typeof serviceRequestSchema>;
 
-/** Changes of the roster have methods of their own in the control API. */
+/** Any request for the coordinator. Roster requests are separate, because the control API has methods for them. */
 export type CoordinatorRequest = ServiceRequest | RosterRequest;
 
 export type RequestOutcome = Infer<typeof peerRequestOutcomeSchema>;
@@ -48,7 +48,7 @@ export interface AgentRequest {
   /** For the agent on this remote node instead, whose connection this node owns. */
   readonly remote?: string;
   readonly verb: RequestVerb | "monitor" | "stop";
-  /** With `stop`, which is only for a stray copy: its agent. */
+  /** The agent of the stray copy to stop. The verb `stop` is only for such a copy (`STRAY_STOP` in calls.ts). */
   readonly stray?: ResourceIdentity;
   readonly meta: Readonly<Record<string, string>>;
   /** Includes the wait for other calls of the resource. */
@@ -89,26 +89,26 @@ export interface PlanRequest {
   readonly nowEpochSeconds: number;
 }
 
-/** Its response; without a plan if it failed. */
+/** The response to a `PlanRequest`. `plan` is undefined if the scheduler thread failed. */
 export interface PlanResponse {
   readonly type: "planned";
   readonly id: number;
   readonly plan: Plan | undefined;
 }
 
-/** Resources are about to move to this member. */
+/** Wakes the idle agents of a member, because resources are about to move there. */
 export interface WakeAgents {
   readonly type: "wake-agents";
   readonly node: NodeId;
 }
 
-/** Its response. It always comes, at the latest after a short timeout. */
+/** The response to `WakeAgents`. It always comes, at the latest after a short timeout. */
 export interface AgentsWoken {
   readonly type: "agents-woken";
   readonly node: NodeId;
 }
 
-/** Asks which services are down, for the alerts. No response may come. */
+/** Asks the host which services are down, for the alerts. The host might never answer. */
 export interface OutageQuery {
   readonly type: "find-outages";
   readonly cib: Element;
@@ -118,13 +118,13 @@ export interface OutageQuery {
 
 export interface OutagesFound {
   readonly type: "outages";
-  /** That of the query. */
+  /** The CIB of the `OutageQuery`. */
   readonly cib: Element;
   /** Top-level resources, each with a reason such as "does not run" or "has no promoted instance". */
   readonly outages: readonly {
     readonly resource: string;
     readonly reason: string;
-    /** What is down is unmanaged or in maintenance. That begins no outage, and ends none. */
+    /** The stopped resource is unmanaged or in maintenance. Such an entry neither begins an outage nor ends one. */
     readonly isUnmanaged?: true;
   }[];
 }

@@ -22,7 +22,7 @@ export interface NodeMachineConfig {
   readonly schedule: Scheduler;
   /** Selects the CIBs that are planned in the background, by the effect `plan`. Default: none. */
   readonly plansInBackground?: (cib: Element) => boolean;
-  /** Enables the effect `wake-agents`. */
+  /** Enables the effect `wake-agents`, which prepares a member's agents before resources move there. */
   readonly hasIdleAgents?: boolean;
   readonly voters?: WantedVoters;
   readonly md5Hex: (text: string) => string;
@@ -34,16 +34,17 @@ export interface NodeMachineConfig {
   /** A UUID that identifies this incarnation in transition keys. */
   readonly runId: string;
   /**
-   * MACHINE.BOOT, if known. Another boot of the same machine proves that nothing of an earlier incarnation still runs.
+   * Identifies the machine and its boot, as MACHINE.BOOT. Another boot of the same machine proves that nothing of an
+   * earlier incarnation still runs.
    */
   readonly boot?: string | undefined;
   /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
   readonly recorded?: readonly ResourceIdentity[];
-  /** Absent if the node cannot remember its processes. It is then fenced after a crash. */
+  /** What the node knows of its restarts in this boot (run-log.ts). Without it, the node is fenced after a crash. */
   readonly restart?: RestartReport | undefined;
   /** The present start records, by resource. Only a fenced node reads them, to stop its services. */
   readonly startRecords?: () => readonly (readonly [string, StartRecord])[];
-  /** What earlier incarnations have saved in this boot. */
+  /** The fencing state that earlier incarnations have saved in this boot. */
   readonly fencingMemory?: FencingMemory | undefined;
   /** The tickets that the last incarnation has saved. */
   readonly tickets?: TicketSnapshot | undefined;

@@ -1,5 +1,8 @@
-// Drives the node state machine on the main thread. After a pause the node may have been evicted, so it is held until
-// the network thread has confirmed the view.
+// Drives the node state machine on the main thread.
+//
+// The host calls `turn` at a regular interval. If turns are missed, the thread has paused, and the other members may
+// have evicted this node meanwhile. The machine is then held: it gets no input until the network thread has confirmed
+// the view.
 
 import { Driver, type Timers } from "../kernel/driver.ts";
 import type { Machine } from "../kernel/machine.ts";
@@ -27,7 +30,7 @@ export interface NodeDriverOptions {
   readonly onBug: (error: unknown) => void;
   /** Real time. */
   readonly timers: Timers;
-  /** Stops during pauses of this thread. All deadlines of the machine use it. */
+  /** A clock that stops while this thread is paused. All deadlines of the machine use it. */
   readonly clock: RunClock;
   /** After this silence, the network thread considers this thread hung. */
   readonly mainSilenceMs: number;
@@ -67,7 +70,7 @@ export class NodeDriver {
     });
   }
 
-  /** In real time; undefined unless the node is held after a pause. */
+  /** The real time since which the node is held after a pause. Undefined if it is not held. */
   get heldSinceMs(): number | undefined {
     return this.#heldSinceMs;
   }
@@ -80,12 +83,14 @@ export class NodeDriver {
     this.#driver.input(input);
   }
 
-  /** Announces the next turn. No time passes for a held node. */
+  /** Tells the run clock when the next turn is due. While the node is held, that clock does not advance. */
   expectTurn(withinMs: number): void {
     if (this.#heldSinceMs === undefined) this.#options.clock.turn(withinMs);
   }
 
-  /** Call regularly, and first after a pause. */
+  /**
+   * Wakes the machine, and reports a step of the wall clock. Call it regularly, and before anything else after a pause.
+   */
   turn(epochMs: number): void {
     const { clock, timers } = this.#options;
     const nowMs = clock.nowMs();

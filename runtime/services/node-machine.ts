@@ -33,13 +33,13 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly stored: LogSnapshot;
   /** The history of `stored`, without the cost of a snapshot. */
   readonly history: LogSnapshot["history"];
-  /** Initial value for the network thread; updates come as the effect `chain`. */
+  /** The initial chain position for the network thread. Updates come as the effect `chain`. */
   readonly chain: ChainPosition;
   /** Undefined unless this node is the coordinator and has a transition in progress. */
   readonly transition: TransitionStatus | undefined;
-  /** Local operations, and those that it awaits as coordinator; oldest first. */
+  /** The operations on this node, and those that the node awaits as coordinator; oldest first. */
   readonly inFlight: readonly OperationInFlight[];
-  /** Empty unless this node is the coordinator. */
+  /** The operations whose results the coordinator awaits. Empty on other nodes. */
   readonly awaitedOperations: readonly AwaitedOperation[];
   /**
    * The resources with an uncommitted operation here, or one that this node awaits as coordinator. Monitors and

@@ -73,7 +73,8 @@ export class NodeRequests {
       this.#setAttribute(from, request);
       return;
     }
-    // The arrival of a secret does not vouch for a device that has lied.
+    // A cleanup restores the trust in a fence device that has reported a wrong power state. The automatic cleanup after
+    // the arrival of a secret does not.
     if (request.request === "cleanup" && !request.id.startsWith(SECRET_REQUEST))
       this.#router.post({ part: "fencer", input: { type: "trust", ...given({ device: request.resource }) } });
     this.#router.post({ part: "controller", input: { type: "request", from, request } });
@@ -81,7 +82,7 @@ export class NodeRequests {
 
   #setAttribute(from: NodeId, request: AttributeRequest): void {
     const { node, name, value, dampeningMs } = request;
-    const target = this.#config.nodes.find((one) => one.name === node);
+    const target = this.#config.nodes.find((member) => member.name === node);
     const { cib, standing } = this.#router.kernel;
     const isMaintenance = target !== undefined && name === "maintenance";
     const refusal = isMaintenance ? refuseMaintenanceChange(cib, target, value, standing?.primary === true) : undefined;
@@ -91,7 +92,8 @@ export class NodeRequests {
     }
 
     this.#router.post({ part: "attributes", input: { type: "request", from, request } });
-    // A request from before the owner joined has bypassed it, and it may hold an update of its own.
+    // The attribute's node normally handles the request itself. If the request was sent before that node joined, tell
+    // the node now, because it may hold an older update of the same attribute.
     const owner = standing?.view.members.find(({ id }) => id === target?.id)?.id;
     if (owner !== undefined && owner !== this.#config.self && standing?.coordinator === this.#config.self)
       this.#deps.send(owner, { type: "attribute", node, name, value, dampeningMs });
@@ -111,7 +113,10 @@ export class NodeRequests {
     this.#attributes.tick(nowMs);
   }
 
-  /** A new coordinator does not know the pending requests, so they fail. Those for attributes are sent again. */
+  /**
+   * Fails the pending requests if the coordinator has changed, because the new one does not know them. Requests for
+   * attributes are sent again instead.
+   */
   quorumChanged(standing: QuorumState): void {
     const { coordinator } = standing;
     if (standing.established) this.#attributes.viewEstablished(standing);

@@ -59,6 +59,7 @@ class ClusterNode implements NodeMachine {
   readonly #records: SharedRecords;
   readonly #shutdown: Shutdown;
   readonly #exitProbes: ExitProbes;
+  /** Ends this node if it has survived its own fence. It also sees all calls of fence devices, and their outcomes. */
   readonly #survivor: FenceReaction;
   #isStopped = false;
 
@@ -216,15 +217,19 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return [];
     this.#nowMs = nowMs;
     this.#effects = [];
+
+    // Initialize in the first step.
     if (this.#epochOffsetMs === undefined) {
       this.#setClock(this.#config.epochMs);
       this.#survivor.start(nowMs);
       this.#router.settle(nowMs);
     }
+
     this.#handle(input);
     if (this.#shutdown.isDue) this.#shutDown();
     else if (this.#shutdown.isForgotten && this.#router.attributes.pending("shutdown") === undefined)
       this.#requestShutdown();
+
     do this.#router.settle(nowMs);
     while (!this.#isStopped && this.#survivor.advance(nowMs));
     this.#considerLeaving();
@@ -297,7 +302,7 @@ class ClusterNode implements NodeMachine {
     }
   }
 
-  /** The inputs that concern only one service. */
+  /** Passes on an input that concerns only one service. */
   #forward(
     input: Extract<
       NodeInput,
@@ -440,6 +445,7 @@ class ClusterNode implements NodeMachine {
     const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#shutdown.decide(this.#nowMs);
     if (departure === undefined) return;
 
+    // Before a clean exit, probe the unmanaged services: some may have been stopped by hand.
     const mayProbe = departure.code === 0 && departure.leavesCleanly && !this.#shutdown.isOverdue(this.#nowMs);
     if (mayProbe && this.#exitProbes.advance(this.#nowMs)) {
       this.#router.settle(this.#nowMs);
@@ -465,7 +471,7 @@ class ClusterNode implements NodeMachine {
     this.#router.drop();
   }
 
-  /** No effect follows the exit. */
+  /** Passes an effect to the host, unless a part of this node handles it. No effect follows the exit. */
   #emit(effect: NodeEffect): void {
     if (this.#isStopped) return;
     if (effect.type === "change-answer" && this.#records.onResponse(effect.requestId, effect.outcome)) return;

@@ -1,5 +1,6 @@
 // Attaches the observers that run within a step of the node machine: the alerts, the recovery log and the loop
-// detector. The machine gets them from its host, which chooses the fault boundary. See docs/internals/observers.md.
+// detector. An observer only reports, so its bugs must not end the node. The host therefore supplies a fault boundary,
+// which catches an observer's exceptions and disables or restarts it. See docs/internals/observers.md.
 
 import { assert } from "../kernel/assert.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
@@ -7,7 +8,7 @@ import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "
 import { LoopDetector } from "./controller/loops/detector.ts";
 import { RecoveryLog } from "./controller/status/recovery-log.ts";
 
-/** The only way to an observer. */
+/** An observer behind the fault boundary. All access goes through `run`. */
 export interface Guarded<Observer> {
   /** Undefined if the observer is disabled, or this call has disabled it. */
   run<Result>(use: (observer: Observer) => Result): Result | undefined;
@@ -33,7 +34,7 @@ export interface MachineObservers {
 }
 
 export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
-  // It outlasts a restart, or recipients would take new alerts for duplicates.
+  // The sequence number outlasts a restart of the observer. Otherwise recipients would take new alerts for duplicates.
   let sequence = 0;
   const nextSequence = (): number => ++sequence;
 
@@ -44,14 +45,17 @@ export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
   };
 }
 
-/** The CIB comes last: without recipients, the present members are not announced again. */
+/**
+ * The inputs that are replayed to a restarted instance of the alerts, in this order. The CIB comes last: until then the
+ * instance has no recipients, so it does not announce the present members again.
+ */
 const STATE_INPUTS: readonly AlertsInput["type"][] = ["wall-clock", "standing", "cib"];
 
 /** The alerts as a component of the node. While disabled, they have no effect and no deadline, and delay no exit. */
 export class GuardedAlerts {
   readonly #alerts: Guarded<Alerts>;
   readonly #state = new Map<AlertsInput["type"], Parameters<Alerts["step"]>>();
-  /** The instance that knows the state. One that has restarted catches up in its first step. */
+  /** The instances that have received the state inputs. A restarted instance catches up in its first step. */
   readonly #informed = new WeakSet<Alerts>();
   #steppedMs: number | undefined;
 
@@ -78,7 +82,7 @@ export class GuardedAlerts {
   step(input: AlertsInput, nowMs: number): AlertsEffect[] {
     const effects = this.#alerts.run((alerts) => {
       const all = [...this.#catchUp(alerts), ...alerts.step(input, nowMs)];
-      // The driver would end the node for that.
+      // A deadline that stays due would make the driver end the node. Failing here affects only the alerts.
       assert(input.type !== "tick" || (alerts.deadlineMs() ?? Infinity) > nowMs, "a deadline of the alerts is stuck");
       return all;
     });

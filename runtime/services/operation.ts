@@ -22,7 +22,7 @@ export function sameParameters(left: Operation["parameters"], right: Operation["
 /** A subset of Pacemaker's op-status. `cancelled` operations never started and leave no history. */
 export type OperationStatus = OperationResult["status"];
 
-/** A recurring operation reports one whenever its result changes. */
+/** The result of an operation. A recurring operation reports a result only when it differs from the last. */
 export interface OperationResult extends Infer<typeof operationResultSchema> {}
 
 /** What the coordinator tells an executor. */

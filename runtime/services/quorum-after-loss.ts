@@ -12,14 +12,14 @@ export function remainingView(before: QuorumState, remains: (id: NodeId) => bool
 }
 
 /**
- * A view shows its members as they were before it. In the first one after a start, a quorum device would otherwise not
- * count.
+ * Marks a member as having run in the primary view `before`. A view shows its members as they were before it formed, so
+ * in the first view after a start they look new, and the vote of a quorum device would not count.
  */
 function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMember {
   return { ...member, primaryNumber, seniority: member.seniority || primaryNumber };
 }
 
-/** `isGranted`: the arbiter would give its vote. */
+/** Whether the remaining `view` would have quorum. `isGranted`: the arbiter would give its vote. */
 export function verdictAfterLoss(
   config: QuorumConfig,
   before: QuorumState,

@@ -1,7 +1,8 @@
-// Performs fence device calls for the coordinator (fencer/callers.ts).
+// Performs fence device calls on this node on behalf of the coordinator (fencer/callers.ts). "Remote" means that
+// another member has requested the call; remote nodes play no part.
 //
-// An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off"
-// for a new fence. The calls of an earlier incarnation are aborted when the next one joins.
+// An outcome goes only to the incarnation that requested it: a later incarnation may reuse the call id, and would take
+// an old "off" for the result of a new fence. The calls of an incarnation are aborted when its successor joins.
 
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
@@ -13,7 +14,10 @@ interface Requester {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly id: number;
-  /** A command is aborted when its requester leaves: nobody would expect its effect, and the target may rejoin. */
+  /**
+   * The call switches the power. It is aborted when its requester leaves the view: nobody would expect its effect, and
+   * the target may rejoin.
+   */
   readonly isCommand?: boolean;
 }
 
@@ -50,7 +54,7 @@ export class RemoteCalls {
     }
   }
 
-  /** Returns false if the call was not a remote one. */
+  /** Sends the outcome to the requester. Returns false if no other member has requested this call. */
   ended(id: number, outcome: DeviceOutcome): boolean {
     const requester = this.#requesters.get(id);
     if (requester === undefined) return false;
@@ -65,7 +69,8 @@ export class RemoteCalls {
       const current = this.#members.get(from)?.incarnation;
       if (current === incarnation || (current === undefined && isCommand !== true)) continue;
 
-      // A requester that returns may not have noticed the separation, and still waits for the outcome.
+      // Forget the call only if its requester has restarted. An absent requester may return without having noticed the
+      // separation, and still wait for the outcome.
       if (current !== undefined) this.#requesters.delete(id);
       const why = `the node that asked for it ${current === undefined ? "is gone" : "has restarted"}`;
       this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });

@@ -1,5 +1,5 @@
-// Routes effects and inputs between the components of a node within one step, through one FIFO queue, until it is
-// empty.
+// Routes the effects of each component of a node to the other components, or to the host. Inputs pass through one FIFO
+// queue, which is emptied within the same step of the node.
 
 import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -38,19 +38,22 @@ export const MAX_DELIVERIES_PER_STEP = 1_000_000;
 /** The effects of the components that request changes. The controller has further ones. */
 type RequesterEffect = AttributesEffect | ArbiterMonitorEffect | WatchdogsEffect | RosterEffect | TicketsEffect;
 
+/** The components that run operations: for the remote nodes that this member owns, and for the member itself. */
 const EXECUTING = ["connections", "executor"] as const;
 
 export class Router extends Components {
   readonly #deps: RouterDeps;
   #queue: ComponentInput[] = [];
   readonly #heldChanges = new HeldChanges();
+  /** Nothing runs on this node, as last reported to the watchdog service. */
   #isQuiet = true;
   /**
-   * An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still
-   * stands, it left nothing.
+   * True if no earlier incarnation has left services running. The proof is the node's watchdog promise: the cluster's
+   * record that the watchdog would reset this node. An incarnation that leaves services running either withdraws the
+   * promise or is reset. So if the promise still stands at the start, nothing was left.
    */
   readonly #startedEmpty: boolean;
-  /** Incarnations that were read as off but are alive, and have not been notified yet. */
+  /** Incarnations that a fence device reported as off, but that are alive. Each stays here until it is notified. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
   constructor(config: NodeMachineConfig, initial: KernelInitial, deps: RouterDeps) {
@@ -91,6 +94,7 @@ export class Router extends Components {
     }
   }
 
+  /** Tells the watchdog service when it becomes certain, or stops being certain, that nothing runs on this node. */
   #reportQuiet(): void {
     const isKnown = this.#startedEmpty || this.executor.hasProbed || !hasServices(this.kernel.cib);
     const isQuiet = this.executor.isQuiet && isKnown;
@@ -150,8 +154,8 @@ export class Router extends Components {
   }
 
   /**
-   * A CIB is delivered at once: its tickets must be saved before anybody hears of them, and checked before anything is
-   * activated.
+   * Steps the tickets at once, bypassing the queue. The tickets of a new CIB must be saved before any other component
+   * or client sees them, and checked before anything is activated.
    */
   #stepTickets(input: TicketsInput): void {
     for (const effect of this.tickets.step(input, this.nowMs)) this.#fromRequester("tickets", effect);
@@ -221,7 +225,10 @@ export class Router extends Components {
     this.#deps.quorumChanged(quorumState);
   }
 
-  /** Tells the executor whether it may activate resources. */
+  /**
+   * Tells the executors whether they may activate (start or promote) resources. That needs a view that runs services,
+   * correct tickets, and the consent of the watchdog service.
+   */
   #openGate(standing: QuorumState): void {
     const mayStart = runsServices(standing) && !this.tickets.isOverstated;
     const allowed = this.watchdogs.gate(standing.established ? mayStart : undefined);
@@ -317,7 +324,7 @@ export class Router extends Components {
     for (const message of splitOperationList({ ...list, viewNumber })) this.#sendToCoordinator(message);
   }
 
-  /** Without a coordinator, the executor or session repeats the message in the next view. */
+  /** Drops the message if there is no coordinator. The executor or the remote session repeats it in the next view. */
   #sendToCoordinator(message: ServiceMessage): void {
     const { standing } = this.kernel;
     if (standing?.established === true) this.#deps.send(standing.coordinator, message);
@@ -391,7 +398,7 @@ export class Router extends Components {
         this.#deps.send(effect.to, effect.message);
         break;
       case "change":
-        // Their edits are valid only in this view: in the next one, the members report for themselves.
+        // A component's edits are valid only in this view: in the next view, each member reports its own state.
         this.requesters.set(effect.request.id, requester);
         this.post({ part: "kernel", input: { ...effect, thisViewOnly: true } });
         break;
@@ -406,6 +413,7 @@ export class Router extends Components {
           this.post({ part: "controller", input: { type: "result-held", result: effect.report.result } });
         break;
       case "self-terminate":
+        // True: the node leaves cleanly.
         this.#deps.selfTerminate(effect.code, effect.text, true);
         break;
       case "event":
@@ -430,14 +438,16 @@ export class Router extends Components {
     }
   }
 
-  /** Withdraws the watchdog promise if services would keep running. Returns true if there is one to withdraw. */
+  /**
+   * Withdraws the watchdog promise if services would keep running after the exit. Returns true if the exit must wait.
+   */
   withdrawPromise(): boolean {
     const mustWait = this.watchdogs.isReliedOn && !this.executor.isQuiet;
     if (mustWait) this.post({ part: "watchdogs", input: { type: "retreat" } });
     return mustWait;
   }
 
-  /** Both the kernel and the arbiter monitor call the arbiter. */
+  /** Routes the outcome of an arbiter call to its caller: the kernel or the arbiter monitor. */
   arbiterOutcome(input: PluginOutcome<"arbiter">): void {
     if (this.arbiter.owns(input.id)) this.post({ part: "arbiter", input });
     else this.post({ part: "kernel", input: { type: "arbiter-outcome", id: input.id, outcome: input.outcome } });

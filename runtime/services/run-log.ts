@@ -1,4 +1,5 @@
-// What a node remembers of its processes during one boot, and the report of its restart that follows from it.
+// The run log: what a node remembers of its own restarts during one boot of the machine. From the log, a starting node
+// derives the report that tells the coordinator whether it is in a crash loop.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,7 +9,7 @@ import { LOOP_PERIOD_MS, LOOP_RESTARTS, type RestartReport } from "../model/fenc
 export const runLogSchema = Type.Object({
   /** The first incarnation that has kept this log. */
   since: Type.Integer(),
-  /** The uptimes of the recent restarts. Absent after a clean stop. */
+  /** The machine's uptime at each recent restart. Absent after a clean stop. */
   restartsMs: Type.Optional(Type.Array(Type.Number())),
 });
 export type RunLog = Static<typeof runLogSchema>;

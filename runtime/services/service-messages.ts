@@ -12,6 +12,7 @@ import type { Router } from "./router.ts";
 import type { Cause } from "./transition.ts";
 
 export interface ServiceMessagesDeps {
+  /** Ends this node if it has survived its own fence. */
   readonly survivor: FenceReaction;
   readonly remoteCalls: RemoteCalls;
   readonly requests: NodeRequests;
@@ -89,6 +90,7 @@ export class ServiceMessages {
     }
   }
 
+  /** Handles orders for an executor, which are dropped unless `obeys`, and reports for the coordinator. */
   #aboutOperations(from: NodeId, message: ServiceMessage, obeys: boolean): void {
     switch (message.type) {
       case "operation":
@@ -101,7 +103,8 @@ export class ServiceMessages {
         if (obeys) this.#router.post({ part: "connections", input: message });
         break;
       case "operation-result":
-        // The epoch in the result of a remote node identifies its owner.
+        // A member reports only its own results. A result of a remote node (a name, not an id) may come from any
+        // member, because its epoch identifies the owner.
         if (message.result.node === from || typeof message.result.node === "string") this.#report(from, message);
         break;
       case "operations-under-way": {
@@ -121,6 +124,7 @@ export class ServiceMessages {
     }
   }
 
+  /** Sends a report to the controller by way of the attributes, so that it cannot overtake its node's updates. */
   #report(from: NodeId, report: Report): void {
     this.#router.post({ part: "attributes", input: { type: "report", from, report } });
   }

@@ -1,7 +1,8 @@
-// Compare-and-swap on a resource's shared record, by optimistic concurrency.
+// Compare-and-swap on a resource's shared record: the value that an agent keeps in the CIB with `ctx.record`.
 //
-// The comparison uses the local CIB, whose version is the change's base; if the record has changed since, it is
-// repeated with the newer CIB. A mismatch is confirmed in the same way, by a no-op change.
+// The comparison uses the local CIB, and the change names that CIB's version as its base. If the change is refused as
+// stale, the comparison is repeated with the newer CIB. A mismatch is confirmed in the same way, by a change that
+// writes the present value again.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -57,7 +58,7 @@ export class SharedRecords {
     this.#proceed(pending);
   }
 
-  /** Returns false if the change is not a pending one of this class. */
+  /** Handles the outcome of a CIB change. Returns false if this class is not waiting for that change. */
   onResponse(requestId: string, outcome: ChangeOutcome): boolean {
     const pending = [...this.#pending].find(({ attempt }) => attempt?.request.id === requestId);
     if (pending?.attempt === undefined) return false;
@@ -84,6 +85,7 @@ export class SharedRecords {
     const { attempt } = pending;
     const outcome = attempt?.outcome;
     if (attempt !== undefined && outcome?.outcome === "done") {
+      // Answer only when the local CIB has caught up with the change.
       if (!isNewer(outcome.version, versionOf(cib))) this.#succeed(pending, attempt);
     } else if (outcome?.outcome === "refused" && outcome.code !== "stale") {
       this.#fail(pending, outcome.code, outcome.reason);
@@ -92,9 +94,11 @@ export class SharedRecords {
     } else if (!standing.established) {
       return;
     } else if (attempt !== undefined && outcome?.outcome === "unknown") {
+      // The change may have been committed, so repeat it under the same id.
       attempt.outcome = undefined;
       this.#deps.change(attempt.request);
     } else if (attempt === undefined || (outcome !== undefined && isNewer(versionOf(cib), attempt.request.base))) {
+      // The first attempt, or the last was stale and a newer CIB has arrived.
       this.#attempt(pending, cib);
     }
   }

@@ -1,4 +1,7 @@
 // Graceful shutdown: decides when a node that was asked to stop may leave, and whether it leaves cleanly.
+//
+// Normally the coordinator first stops or moves the node's services, and then releases the node: it marks the node as
+// leaving in its <node_state>.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
@@ -57,9 +60,9 @@ export class Shutdown {
   readonly #name: string;
   readonly #deps: ShutdownDeps;
   #requestedMs: number | undefined;
-  /** Why this node may not stay, while it stops its services. */
+  /** The message for the exit of a removed node. Set while that node first stops its services. */
   #dismissal: string | undefined;
-  /** Since when only alerts delay the exit. */
+  /** The time since which only undelivered alerts have delayed the exit. */
   #lastAlertsSinceMs: number | undefined;
   readonly #options: () => ScheduleOptions;
   /** Caches whether the plan for this CIB stops something here. */
@@ -80,8 +83,8 @@ export class Shutdown {
   }
 
   /**
-   * The exit of a node that may not be a member; undefined if it shuts down first. A removed node that is alone in the
-   * unfenced mode runs services, and nobody else would stop them.
+   * Returns the exit of a node that is not allowed to be a member. A removed node that is alone in the unfenced mode
+   * runs services, which nobody else would stop. Such a node shuts down gracefully first, and the result is undefined.
    */
   dismiss(code: string, text: string): NodeExit | undefined {
     const stopsServices = this.#dismissal !== undefined || this.#deps.kernel.standing?.unfenced === true;
@@ -105,7 +108,10 @@ export class Shutdown {
     return this.#dismissal !== undefined || mustExit(this.#deps.kernel.cib, self, incarnation);
   }
 
-  /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
+  /**
+   * True if this node is shutting down, but its `shutdown` attribute is not set. The coordinator clears that attribute
+   * when it loses a node, so a node that returns must set it again.
+   */
   get isForgotten(): boolean {
     if (this.#requestedMs === undefined) return false;
     const { kernel } = this.#deps;
@@ -130,9 +136,11 @@ export class Shutdown {
   }
 
   /**
-   * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what
-   * an earlier incarnation left running. Without a release it exits uncleanly, and at once if no other node depends on
-   * it.
+   * The exit, if the node may or must exit now.
+   *
+   * A clean exit needs the release by the coordinator, which probes the node first: the node itself cannot know what an
+   * earlier incarnation left running. Without a release, the node exits uncleanly: at once if no other node depends on
+   * it, and otherwise after shutdown-escalation.
    */
   #departure(nowMs: number): NodeExit | undefined {
     const { kernel, executor, watchdogs } = this.#deps;
@@ -141,6 +149,7 @@ export class Shutdown {
     const isAdmitted = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
     const isReleased = isAdmitted && isLeaving(state);
     if (!isReleased && !isRequested) return undefined;
+
     const quorumState = kernel.standing?.established === true ? kernel.standing : undefined;
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
@@ -148,6 +157,7 @@ export class Shutdown {
       const unknown = unreadableResources(kernel.cib, `${this.#config.self}`);
       return { code: 0, text: formatLeaving(this.#name, active, unknown), leavesCleanly: true };
     }
+
     if (!isRequested) return undefined;
     if (kernel.standing === undefined) {
       const text = `${this.#name} has not joined the cluster, so it stops at once, and stops no service`;
@@ -166,7 +176,10 @@ export class Shutdown {
     return this.isOverdue(nowMs) ? this.#escalate(active) : undefined;
   }
 
-  /** In maintenance, services may keep running, provided that the status lists them for the others. */
+  /**
+   * True if nothing here has to stop before the exit. In maintenance, services may keep running, provided that the
+   * status lists them for the other nodes.
+   */
   #runsOnlyWhatStays(active: readonly string[]): boolean {
     const { kernel, controller, executor } = this.#deps;
     if (active.length === 0) return true;
@@ -180,7 +193,7 @@ export class Shutdown {
     return active.every((resource) => known.has(resource)) && !this.#hasToStop(kernel.cib, id);
   }
 
-  /** Maintenance may have ended since the release; then the coordinator will stop the services first. */
+  /** True if a plan for this CIB has work on the node, as when maintenance has ended since the release. */
   #hasToStop(cib: Element, id: string): boolean {
     if (this.#planned?.cib !== cib) {
       this.#planned = { cib, isBusy: busyNodes(this.#config.schedule(cib, this.#options()).graph).has(id) };

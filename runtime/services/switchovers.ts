@@ -13,7 +13,7 @@ export interface Promoted {
 }
 
 export interface Switchover extends Promoted {
-  /** Undefined if no instance would be promoted; the same node if this one would be promoted again, as in a restart. */
+  /** The node on which the resource would be promoted: `node` itself for a restart, and undefined if there is none. */
   readonly target: string | undefined;
 }
 
@@ -45,15 +45,16 @@ export function switchoversOf(
   if (!running.quorate) return [];
 
   return promoted.flatMap(({ resource, node }) => {
-    const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);
+    const instancesIn = (all: readonly Placement[]) =>
+      all.filter((placement) => baseId(placement.resource) === resource);
     const promotedBefore = promotedNodes(instancesIn(running.placements));
     if (!promotedBefore.includes(node)) return [];
 
     const instances = instancesIn(changed.placements);
     const promotedAfter = promotedNodes(instances);
     const named = namedTarget && namedFor(cib, resource, namedTarget);
-    // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be
-    // promoted.
+    // The operator has named a node that cannot be promoted yet. Check that switchover too: the constraint outlives the
+    // command, and would start the switchover later without a check.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
 
     if (promotedAfter.includes(node)) {
@@ -62,7 +63,10 @@ export function switchoversOf(
       return target === undefined ? [] : [{ resource, node, target }];
     }
 
-    const runsElsewhere = instances.some((one) => one.node !== node && one.activeOn.some((on) => on === one.node));
+    // The primary goes. If no other instance runs or is promoted, that is a plain stop, not a switchover.
+    const runsElsewhere = instances.some(
+      (placement) => placement.node !== node && placement.activeOn.some((on) => on === placement.node),
+    );
     const successors = promotedAfter.filter((other) => !promotedBefore.includes(other));
     if (!runsElsewhere && successors.length === 0) return [];
     const targets = successors.length === 0 ? [postponed] : successors;
@@ -71,8 +75,8 @@ export function switchoversOf(
 }
 
 /**
- * The stops that a change causes, excluding those that are planned anyway. A primary that stops or restarts without a
- * successor needs no replica.
+ * The stops of replicas that a change causes, excluding those that are planned anyway. If the primary itself stops or
+ * restarts without a successor, it needs no replica, and nothing is returned for it.
  */
 export function replicaStopsOf(plans: Plans, promoted: readonly Promoted[]): ReplicaStop[] {
   if (!plans.running.quorate) return [];
@@ -80,7 +84,7 @@ export function replicaStopsOf(plans: Plans, promoted: readonly Promoted[]): Rep
   return promoted.flatMap(({ resource, node }) => {
     const stopping = addedOn(plans, "stop", resource);
     const primariesIn = ({ placements }: Schedule) =>
-      promotedNodes(placements.filter((one) => baseId(one.resource) === resource));
+      promotedNodes(placements.filter((placement) => baseId(placement.resource) === resource));
     const keepsPrimary = primariesIn(plans.changed).some((primary) => !stopping.includes(primary));
     const isAsked = stopping.length > 0 && keepsPrimary && primariesIn(plans.running).includes(node);
     return isAsked ? [{ resource, node, stopping }] : [];

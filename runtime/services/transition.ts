@@ -48,9 +48,9 @@ export interface GraphAction {
   readonly attributes: Readonly<Record<string, string>>;
   /** Ids of the nodes that this action takes down (fencing). */
   readonly downed?: readonly string[] | undefined;
-  /** Of a fence: resource priorities decide the fence race (priority-fencing-delay). */
+  /** For a fence: resource priorities decide the fence race (priority-fencing-delay). */
   readonly priorityDecides?: true;
-  /** Of a fence: its only cause is a failed stop without an explicit on-fail=fence. */
+  /** For a fence: it may be postponed, because its only cause is a failed stop without an explicit on-fail=fence. */
   readonly mayWait?: true;
   /** Ids of nodes for `maintenance_nodes`, with their attributes. */
   readonly maintenance?: readonly MaintenanceChange[] | undefined;
@@ -75,12 +75,13 @@ export interface Synapse {
   readonly inputs: readonly number[];
 }
 
-/** What the configuration says about the ownership of a remote or guest node. */
+/** What the configuration says about the owner of a remote or guest node: the member that holds its connection. */
 export interface OwnershipTerms {
   readonly node: string;
   /** The ids of the members that may own it. None if its connection is to stop, or is unmanaged. */
   readonly members: readonly number[];
   readonly isManaged: boolean;
+  /** The silence after which the node counts as lost. */
   readonly detectionMs: number;
   /** For a guest: the time in which its daemon must answer after a boot. */
   readonly bootMs?: number;

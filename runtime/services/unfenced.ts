@@ -1,4 +1,5 @@
-// Admission of changes that concern the unfenced mode. It runs on the coordinator, so it holds for every front end.
+// Admits or refuses changes that concern the unfenced mode: the quorum mode in which every partition runs the services
+// and nothing is fenced. The check runs on the coordinator, so it holds for every front end.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
@@ -34,7 +35,11 @@ export function admitUnfenced(
   return typeof admitted === "string" ? { code: "unfenced-mode", text: admitted } : admitted;
 }
 
-/** A pair keeps its failover, unless `cluster quorum` has chosen its next mode. */
+/**
+ * Checks a change that ends the unfenced mode, and returns the CIB to use or the reason for a refusal. All voters must
+ * be online. A two-node cluster must also keep its failover, unless `cluster quorum` has chosen its next mode: it
+ * changes to the mode `fence` if it can, and otherwise the change is refused.
+ */
 function admitExit({ previous, next }: CibChange, quorum: QuorumConfig, view: View): Element | string {
   const facts = { cib: next, quorum, view };
   const absent = absentVoters(facts).map(({ name }) => name);
@@ -55,13 +60,14 @@ function admitExit({ previous, next }: CibChange, quorum: QuorumConfig, view: Vi
   if (obstacle !== undefined) return modeObstacle(choice, { ...facts, cib: previous }) ? refusal(obstacle) : useCommand;
   if (twoNode) return next;
 
-  // Such a pair counts as in the mode `fence` already, so no step lies between the two.
+  // In the unfenced mode, a pair under `majority` already counts votes as under `fence`. So the mode can change at
+  // once, without the intermediate mode `changing`.
   const rules = wantedRules(choice, facts);
   const edited = applyEdits(next, [rulesEdit(rules), requestEdit(next, rules)]);
   return edited.ok && recordedRules(next)?.mode === "majority" ? edited.cib : useCommand;
 }
 
-/** A lone node could otherwise vote itself into a primary view. */
+/** Refuses a change of the votes by a lone node, which could otherwise vote itself into a primary view. */
 function refusedVotes({ previous, next }: CibChange): string | undefined {
   if ([votersText, committedArbiter, expectedVotesText].every((read) => read(previous) === read(next)))
     return undefined;

@@ -36,7 +36,7 @@ export interface VoteSettings extends QuorumRules {
   readonly self?: NodeId;
 }
 
-/** All that enters a vote count. The file stands in only for what the CIB has not recorded yet. */
+/** All inputs of a vote count. `settings`, from the node's file, supply only what the CIB has not recorded yet. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
   const expected = given({ expectedVotes: overriddenVotes(cib) });
   const votingRules = given({ arbiter: committedArbiter(cib), pair: committedPair(cib) });
@@ -55,7 +55,7 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
   };
 }
 
-/** A malformed value can only come from an old store, and is ignored. */
+/** The value of `EXPECTED_VOTES`, if set. A malformed value can only come from an old store, and is ignored. */
 function overriddenVotes(cib: Element): number | undefined {
   const text = expectedVotesText(cib);
   return text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : undefined;
@@ -63,13 +63,16 @@ function overriddenVotes(cib: Element): number | undefined {
 
 function rulesUnder(cib: Element, settings: VoteSettings): QuorumRules & Pick<QuorumConfig, "loneRules"> {
   const recorded = recordedRules(cib);
-  // The survivors of a recovery may be too few for the expected votes of their files.
+  // No rules are recorded yet, so use the file's. After a recovery (`systole-eras` is set), ignore its expected votes,
+  // for which the survivors may be too few.
   if (recorded === undefined)
     return rulesOf(
       literalProperty(cib, "systole-eras") === undefined ? settings : { ...settings, expectedVotes: undefined },
     );
 
-  // A lone survivor has no quorum with which to request other rules. A file that the log has overruled is no such edit.
+  // A lone survivor has no quorum with which to request other rules. So if the operator has set `acceptLoss` in its
+  // file, the file's rules apply while the node is alone. A file that the log marks as outdated or differing is no such
+  // edit.
   const { self, mode, waitForAll, acceptLoss } = settings;
   const { wanted, outdated = [], differing = [] } = quorumRequestOf(cib) ?? {};
   if (!acceptLoss || self === undefined || [...outdated, ...differing].includes(self)) return recorded;
@@ -78,7 +81,8 @@ function rulesUnder(cib: Element, settings: VoteSettings): QuorumRules & Pick<Qu
 }
 
 /**
- * Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later.
+ * Recounts the votes for display. The count in `quorumState` dates from the formation of the view, and a new or
+ * replaced node gets its vote later.
  */
 export function recountVotes(quorumState: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
   if (!quorumState.primary) return quorumState;
@@ -216,7 +220,8 @@ function problemsOf(
   const collision = addedNameCollision(next, previous, settings);
   if (collision !== undefined) return [...problems, { code: "invalid-value", text: collision }];
 
-  // Rules are checked when they are requested. A file may ask for the mode `fence` before there is a device.
+  // Skip the checks of the quorum rules if this change records new ones (`isStep`): they were checked when they were
+  // requested. Also, a file may ask for the mode `fence` before there is a device.
   const isStep = JSON.stringify(recordedRules(next)) !== JSON.stringify(recordedRules(previous));
   const impossible = isStep ? undefined : impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
@@ -226,7 +231,8 @@ function problemsOf(
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
 
   const lossy = isStep ? undefined : refuseLossy(quorumUnder(next, settings, moment));
-  // services/unfenced.ts decides whether that mode may end.
+  // Refuse settings that can lose changes only if this change introduces them. The end of the unfenced mode does not
+  // count as that: services/unfenced.ts decides whether the mode may end.
   const unfenced = isUnfenced(previous) && isUnfenced(next);
   const wasLossy = refuseLossy({ ...quorumUnder(previous, settings, moment), unfenced }) !== undefined;
   return lossy === undefined || wasLossy ? problems : [...problems, { code: "config-lossy", text: lossy }];

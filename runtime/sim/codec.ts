@@ -1,5 +1,5 @@
-// A cheap stand-in for the message codec: the bytes are only a handle into a table. They are padded to force
-// fragmentation, and verified on receipt to expose wrong reassembly or duplicate delivery.
+// A cheap stand-in for the message codec in simulations: the bytes are only a handle into a table of messages. They are
+// padded to force fragmentation, and verified on receipt to expose wrong reassembly or duplicate delivery.
 
 import type { Message } from "../services/messages.ts";
 import type { Random } from "./random.ts";

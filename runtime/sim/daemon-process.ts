@@ -31,7 +31,7 @@ export interface DaemonMachine extends NodeFacts {
   readonly agents: AgentHost;
   readonly watchdog: Watchdog;
   readonly boot: string;
-  /** As last saved. */
+  /** The daemon's owner, as last saved to disk. */
   readonly ownership: Ownership | undefined;
   recorded(): readonly ResourceIdentity[];
   saveOwnership(ownership: Ownership, done: (problem: string | undefined) => void): void;
@@ -40,7 +40,7 @@ export interface DaemonMachine extends NodeFacts {
 
 interface AcceptedLink {
   readonly end: LinkEnd<DaemonMessage>;
-  /** From its first message. */
+  /** The ownership that the member has claimed in the link's first message. */
   claim?: Ownership;
 }
 
@@ -57,7 +57,9 @@ export class DaemonProcess implements ProcessFacts {
   readonly #thread: Thread;
   readonly #driver: Driver<DaemonInput, DaemonEffect>;
   readonly #links = new Map<LinkId, AcceptedLink>();
-  /** Who has sent each call. The daemon may renumber a call, so the key is a part that it passes on. */
+  /**
+   * The owner that has sent each call. The key is the call's `meta` object, because the daemon changes the call's id.
+   */
   readonly #senders = new WeakMap<AgentCall["meta"], Ownership | undefined>();
   #lastLink = 0;
   #runningSinceMs: number;

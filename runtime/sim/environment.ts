@@ -65,6 +65,7 @@ export interface SettingsHost {
   perform(order: RosterOrder): void;
 }
 
+/** The simulated computer on which a member's process runs. */
 export interface SimMachine extends NodeFacts {
   readonly random: Random;
   readonly clock: Clock;
@@ -73,19 +74,20 @@ export interface SimMachine extends NodeFacts {
   readonly agents: AgentHost;
   readonly watchdog?: Watchdog;
   readonly sinks: SinkHost | undefined;
-  /** Absent: its files list all nodes, and never change. */
+  /** If absent, the machine's files list all nodes, and never change. */
   readonly settings?: SettingsHost;
-  /** Absent: its tickets do not survive the process. */
+  /** If absent, the tickets do not survive the process. */
   saveTickets?(snapshot: TicketSnapshot): void;
-  /** Absent: its memory of fencing does not survive the process. */
+  /** If absent, the memory of fencing does not survive the process. */
   saveFencingMemory?(memory: FencingMemory): void;
   switchPower(power: "on" | "off", why: string): void;
-  /** `clean`: it left the cluster first. */
+  /** `clean`: the process left the cluster first. */
   processEnds(clean: boolean, why: string): void;
 }
 
 export interface SimEnvironment {
   readonly queue: EventQueue;
+  /** The settings of the simulation. With `rings`, a simulated backend supplies the views. */
   readonly dials: ProcessOptions & { readonly network: { readonly links: number }; readonly rings?: object };
   readonly nodes: readonly { readonly id: NodeId }[];
   readonly network: Network;

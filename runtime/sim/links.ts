@@ -1,6 +1,6 @@
-// Simulated links between members and remote nodes. They behave as TCP does: ordered, and retransmitted with backoff.
-// So a cut is silent, what was sent arrives long afterwards, even from a process that has ended, and the end of a
-// machine shows only when it resets the link after its next boot.
+// Simulated links between members and remote nodes. They behave as TCP does: data is ordered, and retransmitted with
+// backoff. So neither end is told of a partition, and data can arrive long after it was sent, even from a process that
+// has ended. If a machine loses power, its peer notices only when the machine resets the link after its next boot.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { DaemonMessage, OwnerMessage } from "../services/remote/contract.ts";
@@ -9,7 +9,7 @@ import type { EventQueue } from "./queue.ts";
 
 /** Linux's shortest retransmission timeout. */
 const FIRST_RETRY_MS = 200;
-/** Linux goes on to two minutes, which is longer than most runs. */
+/** The longest retransmission timeout. Linux backs off up to two minutes, which is longer than most simulations. */
 const LONGEST_RETRY_MS = 12_800;
 
 /** A machine with a network address. */
@@ -138,7 +138,7 @@ class Socket<Outgoing, Incoming> implements LinkEnd<Outgoing> {
     else this.handler.message(segment.message);
   }
 
-  /** The machine has booted since, and knows the link no more. */
+  /** Drops the socket's state, because its machine has rebooted since the link was opened. */
   #forget(): void {
     this.handler = undefined;
     this.#boot = this.station.boots;
@@ -152,7 +152,7 @@ type SocketPair = readonly [Socket<OwnerMessage, DaemonMessage>, Socket<DaemonMe
 export class Links {
   readonly queue: EventQueue;
   readonly network: Network;
-  /** Is shown every message that either end sends. */
+  /** Called with every message that either end sends. */
   onSend: (message: OwnerMessage | DaemonMessage) => void = () => undefined;
   readonly #listeners = new Map<string, Listener>();
   /** By remote node. */

@@ -51,10 +51,10 @@ export type Observation =
   | (Actor & { readonly seen: "standing"; readonly standing: QuorumState })
   | (Actor & { readonly seen: "event"; readonly event: ClusterEvent })
   | (Actor & { readonly seen: "cib"; readonly cib: Element })
-  /** A CIB in an established primary view; elsewhere it may never become valid. */
+  /** A CIB in an established primary view. A CIB that is seen in any other view may never become valid. */
   | (Actor & { readonly seen: "committed"; readonly cib: Element })
   | (Actor & { readonly seen: "send"; readonly to: NodeId; readonly message: Message })
-  /** From now on, any prefix may be on disk. */
+  /** A write has begun. From now on, any prefix of the records may be on disk. */
   | (Actor & { readonly seen: "persisting"; readonly records: readonly StoreRecord[] })
   /** The disk has confirmed the write. */
   | (Actor & { readonly seen: "persisted"; readonly records: readonly StoreRecord[] })
@@ -73,14 +73,14 @@ export type Observation =
     })
   /** A member sends a call to a remote node. */
   | (Actor & { readonly seen: "link-call"; readonly call: AgentCall })
-  /** A daemon confirms an owner. `isSaved`: its next incarnation will know that. */
+  /** A daemon confirms an owner. `isSaved`: the ownership is on disk, so the daemon's next incarnation will know it. */
   | {
       readonly seen: "remote-attached";
       readonly node: NodeFacts;
       readonly ownership: Ownership;
       readonly isSaved: boolean;
     }
-  /** A daemon begins a call. `sender`: what the link that brought it has claimed. */
+  /** A daemon begins a call. `sender`: the ownership that was claimed on the link over which the call came. */
   | (Actor & { readonly seen: "remote-call"; readonly call: AgentCall; readonly sender: Ownership | undefined })
   /** `others`: the unfinished calls for the same recipient on this node. */
   | (Actor & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
@@ -98,7 +98,7 @@ export type Observation =
   /** Something has happened that justifies a fence of this machine, even while it is reachable. */
   | { readonly seen: "fence-cause"; readonly node: NodeFacts; readonly why: string }
   | { readonly seen: "change-asked"; readonly request: ChangeRequest; readonly register: RegisterWrite | undefined }
-  /** Possibly a retry. */
+  /** A change was submitted to a node, possibly as a retry. */
   | { readonly seen: "change-sent"; readonly requestId: string; readonly node: NodeFacts }
   | { readonly seen: "change-answered"; readonly requestId: string; readonly outcome: ChangeOutcome }
   /** An increment of a transient attribute of this incarnation. */

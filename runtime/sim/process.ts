@@ -34,6 +34,7 @@ const FAILED_PLANS = 0.02;
 
 export class Process implements ProcessFacts {
   readonly incarnation: Incarnation;
+  /** The node's state machine, which runs on the main thread. */
   readonly brain: SimNode;
   readonly networkThread: Thread;
   readonly mainThread: Thread;
@@ -168,7 +169,7 @@ export class Process implements ProcessFacts {
     this.#links.closeAll();
   }
 
-  /** Runs regularly, and once after a pause of any length. */
+  /** The main thread's regular sign of life (node-driver.ts). After a pause of any length, it runs only once. */
   #turn(): void {
     this.mainThread.run(() => {
       this.#main.expectTurn(this.#main.turnIntervalMs);
@@ -389,7 +390,7 @@ export class Process implements ProcessFacts {
     this.#environment.queue.after(tookMs, () => this.input({ type: "planned", id, plan }));
   }
 
-  /** Once a second, as in production. */
+  /** Reads this node's slot on the shared SBD disk once a second, as in production. */
   #readSlot(): void {
     const beganMs = this.#computer.clock.monotonicMs(this.#environment.queue.nowMs);
     this.#environment.slots?.read(this.#computer.name, (isResetRequested) => {

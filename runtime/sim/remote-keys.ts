@@ -1,5 +1,5 @@
-// A cluster treats a remote node without a key as one that was never set up. Simulated links need no key, so only its
-// record exists.
+// Adds the records of remote nodes' keys to a simulated CIB, because a cluster treats a remote node without a key as
+// never set up. Simulated links are not encrypted, so the keys themselves do not exist.
 
 import { assert } from "../kernel/assert.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";

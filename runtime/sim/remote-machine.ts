@@ -101,7 +101,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
     this.#startAfter(this.#options.restartMs);
   }
 
-  /** Writes end in order. One that is unfinished at the end of its process is lost. */
+  /** Writes the ownership to disk. Writes complete in order, and an unfinished write is lost when its process ends. */
   saveOwnership(ownership: Ownership, done: (problem: string | undefined) => void): void {
     const { queue } = this.#environment;
     const writer = this.#process;

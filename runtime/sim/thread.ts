@@ -2,7 +2,7 @@
 
 import type { Action, EventQueue } from "./queue.ts";
 
-/** The socket buffer drops any more. */
+/** How many datagrams the socket buffers for a stopped thread. Further datagrams are dropped. */
 const SOCKET_BUFFER_DATAGRAMS = 512;
 
 export class Thread {

@@ -1,5 +1,5 @@
-// Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each
-// service.
+// Runs the resource agents of one simulated host, and tracks the actual state of each service. Each agent runs against
+// a fake world: the SDK's stand-in for the files, commands and processes of a machine.
 
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
@@ -33,6 +33,7 @@ export interface AgentRunnerDeps {
 
 interface InstalledService {
   readonly world: FakeWorld;
+  /** Tells the service's actual state, if the test has supplied a world that can. */
   readonly truth: TruthfulService | undefined;
   /** As last reported by the agent. */
   state: ResourceState;
@@ -145,7 +146,7 @@ export class AgentRunner implements AgentHost {
         this.#updateState(resource, installed, call.verb, outcome);
         this.#updateRecord(call, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, result);
-        // The change that a test makes stands for one that the agent can reload, if there is any.
+        // If the agent can reload at all, report that no parameter needs a restart. `TestCluster.reload` then reloads.
         const { reload, reloadable } = service.agent.spec;
         respond((reload ?? reloadable) === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
@@ -153,7 +154,7 @@ export class AgentRunner implements AgentHost {
     this.#calls.set(call.id, running);
   }
 
-  /** As on a node, a report lasts until the next monitor or stop. */
+  /** Publishes a monitor's report as a node attribute. As on a real node, it lasts until the next monitor or stop. */
   #report(resource: string, verb: "monitor" | "stop", result: CallResult): void {
     const read = verb === "monitor" && "answer" in result ? parseMonitorResult(result.answer) : undefined;
     const unknown = read?.state === "unknown" ? unknownReport(read.reason) : undefined;
@@ -192,7 +193,10 @@ export class AgentRunner implements AgentHost {
     if (name === "attributes.remove") onAttribute(String(first), null);
   }
 
-  /** As on a node, a probe that finds a service records it, and only an observed stop ends a record. */
+  /**
+   * Updates the start record as a real node does: a probe that finds the service creates it, and an observed stop ends
+   * it.
+   */
   #updateRecord({ verb, intervalMs, resource }: AgentCall, outcome: AgentOutcome): void {
     if (verb === "stop" && outcome.outcome === "done") this.#recorded.delete(resource.id);
     if (verb !== "monitor" || intervalMs > 0 || outcome.outcome !== "state") return;
@@ -257,12 +261,12 @@ function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOut
     if (result.late) return { outcome: "timeout", reason: `${verb} timed out after ${timeoutMs} ms` };
     return { outcome: "error", code: isAgentError(result.error) ? result.error.code : "generic", reason };
   }
-  const { answer: respond } = result;
-  if (verb === "veto" && respond !== undefined) return { outcome: "error", code: "generic", reason: String(respond) };
-  if (verb === "action") return { outcome: "done", reason: String(respond) };
+  const { answer } = result;
+  if (verb === "veto" && answer !== undefined) return { outcome: "error", code: "generic", reason: String(answer) };
+  if (verb === "action") return { outcome: "done", reason: String(answer) };
   if (verb !== "monitor") return { outcome: "done" };
-  const read = parseMonitorResult(respond);
-  if (read === undefined) return { outcome: "unknown", reason: `monitor returned ${JSON.stringify(respond)}` };
+  const read = parseMonitorResult(answer);
+  if (read === undefined) return { outcome: "unknown", reason: `monitor returned ${JSON.stringify(answer)}` };
   if (read.state === "unknown") return { outcome: "unknown", reason: read.reason, isAnswer: true };
   return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

@@ -76,8 +76,8 @@ export class AlertRunner implements SinkHost {
   }
 }
 
-function isNotDelivered(respond: unknown): respond is NotDelivered {
-  return typeof respond === "object" && respond !== null && "reason" in respond;
+function isNotDelivered(answer: unknown): answer is NotDelivered {
+  return typeof answer === "object" && answer !== null && "reason" in answer;
 }
 
 function outcomeOf(result: CallResult): AlertOutcome {
@@ -85,10 +85,10 @@ function outcomeOf(result: CallResult): AlertOutcome {
     const reason = result.error instanceof Error ? result.error.message : String(result.error);
     return { outcome: result.late ? "timeout" : "error", reason };
   }
-  const { answer: respond } = result;
-  if (!isNotDelivered(respond)) return { outcome: "done" };
-  const { reason } = respond;
-  return "gone" in respond
+  const { answer } = result;
+  if (!isNotDelivered(answer)) return { outcome: "done" };
+  const { reason } = answer;
+  return "gone" in answer
     ? { outcome: "gone", reason }
-    : { outcome: "error", reason, retryAfterMs: respond.retryAfterMs };
+    : { outcome: "error", reason, retryAfterMs: answer.retryAfterMs };
 }

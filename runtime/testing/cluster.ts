@@ -131,7 +131,7 @@ class SimulatedCluster implements TestCluster {
   }
 
   async reload(resource: string, options: SwitchoverOptions = {}): Promise<void> {
-    // Only the scheduler sees this parameter. Agents get those of the setup.
+    // Change a dummy parameter, which only the scheduler sees. Agents always get the parameters from the test's setup.
     const params = [["story-revision", String(this.#changes)]] as const;
     await this.#change(`reload ${resource}`, (cib) => updateEdits(cib, resource, { params }), options);
   }
@@ -179,7 +179,7 @@ class SimulatedCluster implements TestCluster {
 
   report(resource: string, node: string): ReturnType<TestCluster["report"]> {
     const { name } = this.#node(node);
-    const activity = this.#activities(resource).find((one) => one.node === name);
+    const activity = this.#activities(resource).find((found) => found.node === name);
     const { degraded, warning, detail, figures } = activity ?? {};
     return given({ degraded, warning, detail, figures });
   }

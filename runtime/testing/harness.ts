@@ -210,7 +210,7 @@ export class ClusterHarness implements SimEnvironment {
     this.violation(resource, `${resource} is ${how} on ${where.map(({ name }) => name).join(" and ")}`);
   }
 
-  /** The log has no use for the simulator's trace. */
+  /** Discards the simulator's trace, which does not belong in the test's log. */
   note(): void {}
 
   record(text: string): void {

@@ -59,7 +59,7 @@ export class SimulatedHost implements SimMachine {
     const { services, sinks, hasWatchdog } = createComponents(this);
     this.agents = services;
     this.sinks = sinks;
-    // Like a fenced node, it stays off until the test boots it.
+    // After a reset by its watchdog, the host stays off until the test boots it, like any fenced node.
     if (hasWatchdog) this.watchdog = new Watchdog(harness.queue, 1, () => this.switchPower("off", "by its watchdog"));
     harness.network.attach(node.id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
   }

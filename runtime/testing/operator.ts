@@ -59,7 +59,9 @@ export async function runAction(
   throw new Refusal(response.code, `${action} of ${resource} on ${node} failed: ${response.reason}`);
 }
 
-/** Asks each instance that the change would demote or deprive of others, as the CLI does. */
+/**
+ * Asks each primary for its veto if the change would demote it or stop its replicas, as the CLI does. Throws on a veto.
+ */
 export async function refuseIfVetoed(
   harness: ClusterHarness,
   promoted: readonly Promoted[],
@@ -70,15 +72,15 @@ export async function refuseIfVetoed(
   const plan = (cib: Element) => schedule(cib, { nowEpochSeconds, md5Hex });
   const plans = { running: plan(change.cib), changed: plan(change.next) };
   const questions = [
-    ...replicaStopsOf(plans, promoted).map((one) => ({
-      ...one,
+    ...replicaStopsOf(plans, promoted).map((question) => ({
+      ...question,
       what: "stop",
-      meta: { stopping: one.stopping.join(" ") },
+      meta: { stopping: question.stopping.join(" ") },
     })),
-    ...switchoversOf(change.cib, plans, promoted, change.named).map((one) => ({
-      ...one,
+    ...switchoversOf(change.cib, plans, promoted, change.named).map((question) => ({
+      ...question,
       what: "switchover",
-      meta: given({ target: one.target }),
+      meta: given({ target: question.target }),
     })),
   ];
 

@@ -1,5 +1,5 @@
-// Checks a resource agent against its real service from `node:test`. It runs `systole conform --real`, so that both do
-// the same.
+// Checks a resource agent against its real service from `node:test`. It runs `systole conform --real`, so the test and
+// the command check the same rules.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -30,7 +30,7 @@ export interface RealServiceSetup extends KitSetup {
   readonly fullTrust?: boolean;
 }
 
-/** The `because` of an unchecked rule is its reason, as a clause. */
+/** The result of the check. For a rule that was not checked, `because` gives the reason as a clause. */
 export interface RealServiceReport extends ConformanceReport {
   /** What the service lacked in the isolation, so that it did not start: "systemd". */
   readonly needs?: string;

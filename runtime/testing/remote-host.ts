@@ -21,7 +21,7 @@ export class RemoteHost extends RemoteMachine {
     random: Random,
     createAgents: (home: RemoteHost) => AgentRunner,
   ) {
-    // Like a fenced node, it stays off until the test boots it.
+    // After a reset by its watchdog, the host stays off until the test boots it, like any fenced node.
     super(harness, { id, name, random, ...TIMINGS, bootsAfterReset: false });
     this.machineResource = host;
     this.agents = createAgents(this);
@@ -35,7 +35,7 @@ export class RemoteHost extends RemoteMachine {
     return this.power === "off" ? [] : this.agents.active();
   }
 
-  /** Without any, the daemon would disarm its watchdog when its lease ends. */
+  /** The resources that have a start record. If there are none, the daemon disarms its watchdog when its lease ends. */
   recorded(): readonly ResourceIdentity[] {
     return this.agents.recorded();
   }

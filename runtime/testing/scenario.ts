@@ -22,7 +22,7 @@ export interface NamedNode {
   readonly name: string;
 }
 
-/** Its id is only an address in the simulated network. */
+/** A remote or guest node. Its id is only an address in the simulated network. */
 export interface NamedRemote extends NamedNode {
   /** The resource that runs a guest's machine. */
   readonly host: string | undefined;

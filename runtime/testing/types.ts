@@ -1,5 +1,5 @@
-// Public types of `testCluster`: the setup of a cluster, its faults and its commands. Plugins are described as for
-// their conformance kits.
+// Public types of `testCluster`: the setup of a cluster, its faults and its commands. A plugin is described as for the
+// SDK's conformance tests: with its parameters, and a fake world that stands in for its machine, device or server.
 
 import type { Configuration } from "systole/config";
 import type {

@@ -1,5 +1,5 @@
-// Runs plugin functions in virtual time. Each capability call has a seeded latency, and the cluster pauses while the
-// function computes.
+// Runs plugin functions in virtual time. Each capability call (a call of `ctx`, such as running a command) has a seeded
+// latency. While the function computes between such calls, the simulated cluster is paused.
 
 import { accessState, interceptContext, SYNCHRONOUS } from "../../sdk/testing/intercept.ts";
 import type { EventQueue } from "../sim/queue.ts";

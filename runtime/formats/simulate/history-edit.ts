@@ -93,8 +93,9 @@ export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds,
 }
 
 /**
- * An executor runs the operations of a resource one by one, so those in flight have ended. A history of old Pacemaker
- * versions keeps each change of role in an entry of its own, which no later result would replace.
+ * True if a new result of `operation` makes this entry obsolete. That holds for a pending entry, because an executor
+ * runs the operations of a resource one by one. After a start, it also holds for the separate entries in which old
+ * Pacemaker versions recorded each change of role, and which no later result would replace.
  */
 function isOutdated(entry: Element, operation: string): boolean {
   if (recordedStatus(entry) === STATUS.pending) return true;
@@ -111,7 +112,10 @@ function lastCallId(history: Element): number {
   return Math.max(0, ...ids.map((id) => id ?? 0));
 }
 
-/** The history has one entry for the last failure, one for the last one-shot operation, and one for each other kind. */
+/**
+ * The ids of the entries that a result overwrites. The history has one entry for the last failure, one for the last
+ * one-shot operation, and one for each other kind.
+ */
 function entryIds({ resource, operation, intervalMs, target, result, attributes = {} }: FakeResult): string[] {
   if (operation === "notify") {
     const { CRM_meta_notify_type: kind = "post", CRM_meta_notify_operation: subject = operation } = attributes;

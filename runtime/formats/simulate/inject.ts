@@ -1,4 +1,5 @@
-// The events that a simulation pretends before it plans: quorum, the watchdog, nodes, tickets and operation results.
+// Injects pretended events into a CIB before a simulation plans: changes of quorum, the watchdog, nodes and tickets,
+// and operation results.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { type OperationKey, parseOperationKey } from "../../model/cib/operation-key.ts";
@@ -53,7 +54,7 @@ interface InjectedEvent {
   readonly apply: (cib: Element) => Element;
 }
 
-/** In the order in which they are applied, whatever that of the options. */
+/** The events in the order in which they are applied. The order of the command's options does not matter. */
 function eventsOf(injections: Injections): InjectedEvent[] {
   const { quorum, watchdog } = injections;
   const events: InjectedEvent[] = [];
@@ -94,7 +95,7 @@ export function hasInjections(injections: Injections): boolean {
   return others.operations.length > 0 || eventsOf(others).length > 0;
 }
 
-/** The nodes that events name and the CIB lacks. Together with --node-up, they are added. */
+/** The nodes that events name and the CIB lacks. Empty if --node-up is given, because missing nodes are then added. */
 export function unknownNodes(cib: Element, { nodesUp, nodesDown, nodesFailed, operations }: Injections): string[] {
   if (nodesUp.length > 0) return [];
   return [...nodesDown, ...nodesFailed, ...operations.map(({ node }) => node)].filter((node) => !hasNode(cib, node));

@@ -226,7 +226,7 @@ class Simulator {
     this.#printUnlessQuiet("Executing Cluster Transition:");
     for (const { kind, text } of result.lines) this.#printUnlessQuiet(kind === "item" ? `  * ${text}` : text);
 
-    // What a cycle keeps out of the graph is left undone too.
+    // The scheduler leaves the actions of an ordering cycle out of the graph, so such a transition is incomplete too.
     const complete = result.complete && !schedule.problems.some(({ code }) => code === "order-circle");
     if (!complete) this.#printError("Transition failed: terminated", "An invalid transition was produced");
     return { ...result, complete };
@@ -269,7 +269,7 @@ export function textOf(lines: readonly OutputLine[], stream?: OutputLine["stream
   return wanted.map(({ text }) => `${text}\n`).join("");
 }
 
-/** Selects the sections of the status that crm_simulate prints. */
+/** The sections of the status that crm_simulate prints. `pending`: show operations in progress, such as "Starting". */
 function statusLines(cluster: Cluster, details: DetailOptions, pending: boolean): string[] {
   const view = viewOf(cluster, { release: "3.0", pending });
   const sections = [...nodeSection(view), ...resourceSection(view)];

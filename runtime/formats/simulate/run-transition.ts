@@ -84,7 +84,8 @@ function runAction(run: Run, action: GraphAction): void {
     runFence(run, action, node);
   } else {
     printItem(run, `Cluster action:  ${operation}${primitive === undefined ? "" : ` for ${primitive.id}`} on ${node}`);
-    // As in crm_simulate, failures stay on display. But that of a connection would have its node fenced again.
+    // As in crm_simulate, cleared failures stay on display. Only the failure of a remote node's connection is removed,
+    // because it would get that node fenced again.
     if (operation === "clear_failcount" && primitive?.type === CONNECTION_AGENT.type)
       run.status.clearFailures(node, primitive.id);
   }

@@ -21,7 +21,9 @@ const SCHEMAS: readonly string[] = [
 
 const ROLES = { Promoted: "3.7", Unpromoted: "3.7" };
 
-/** Element -> attribute -> the first schema that accepts it, or that by value. */
+/**
+ * By element and attribute: the first schema that accepts the attribute, or the first that accepts each of its values.
+ */
 const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Readonly<Record<string, string>>>>>> = {
   rsc_colocation: { influence: "3.6", "rsc-role": ROLES, "with-rsc-role": ROLES },
   rsc_location: { role: ROLES },
@@ -116,6 +118,7 @@ export function schemaNotices(cib: Element, text: string): string[] {
   return notices;
 }
 
+/** Matches a comment, a CDATA section, a processing instruction, or an opening tag, whose name it captures. */
 const PART =
   /<!--[\s\S]*?-->|<!\[CDATA\[[\s\S]*?\]\]>|<\?[\s\S]*?\?>|<([A-Za-z_][\w.:-]*)(?:[^"'>]|"[^"]*"|'[^']*')*>/g;
 

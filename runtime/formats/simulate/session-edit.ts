@@ -1,4 +1,5 @@
-// Keeps the coordinator's record of a remote or guest node's session in step with the simulated operations.
+// Updates the <node_state> of a remote or guest node as the coordinator would, when a simulation starts or stops the
+// node's connection, or fences the node. A session is one member's ownership of that connection.
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -32,7 +33,10 @@ export function withSessionFenced(cib: Element, remote: string, epochSeconds: nu
   return editRecord(cib, remote, { ...down, [OWNER]: undefined, [LEFT_RUNNING]: undefined });
 }
 
-/** A state without the record gets none, since the scheduler derives it from the histories. It only tells of a fence. */
+/**
+ * Edits the attributes of the session. A state that has none, such as Pacemaker's, gets only `node_fenced`: the
+ * scheduler derives the rest from the histories.
+ */
 function editRecord(cib: Element, remote: string, changes: Readonly<Record<string, string | undefined>>): Element {
   const state = remoteState(cib, remote);
   if (state === undefined) return cib;

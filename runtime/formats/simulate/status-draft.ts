@@ -57,7 +57,7 @@ export class StatusDraft {
     this.#cib = withSessionFenced(withNodeDown(this.#cib, node), node, this.#options.nowEpochSeconds);
   }
 
-  /** `attributes` are those of the action. */
+  /** Records that the node was unfenced. `attributes` are those of the unfencing action. */
   unfence(node: string, attributes: Readonly<Record<string, string>>): void {
     const records = given({
       "#node-unfenced": `${this.#options.nowEpochSeconds}`,

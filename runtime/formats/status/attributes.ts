@@ -23,7 +23,7 @@ export interface ShownAttribute {
 /** Attributes that are shown elsewhere, or are of no interest. */
 const HIDDEN = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
 
-/** None for an offline node. */
+/** The attributes to show for a node; none if it is offline. */
 export function attributesOf(cluster: Observation, node: Node, values = node.attributes): ShownAttribute[] {
   if (!isOnline(node)) return [];
   const expected = pingTargets(cluster, node);
@@ -33,7 +33,7 @@ export function attributesOf(cluster: Observation, node: Node, values = node.att
     .map((name) => ({ name, value: values.get(name) ?? "", ...given({ expected: expected.get(name) }) }));
 }
 
-/** By attribute, for the ping resources that run on the node. */
+/** The highest value that each ping resource on the node can set, by the name of its attribute. */
 function pingTargets(cluster: Observation, node: Node): Map<string, number> {
   const targets = runningOn(cluster, node).flatMap(({ definition }) => {
     if (definition.kind !== "primitive" || !/^pingd?$/i.test(definition.agent.type)) return [];

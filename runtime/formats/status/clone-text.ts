@@ -39,7 +39,7 @@ export function cloneItems(view: View, clone: Resource, copyItems: (copy: Resour
   return [{ header: `Clone Set: ${clone.id} [${definition.content.id}]${state}`, items }];
 }
 
-/** A list of nodes would hide something about the copy. */
+/** True if the copy needs a line of its own, because a list of nodes would hide something about it. */
 function isNotable(view: View, copy: Resource): boolean {
   const { cluster } = view;
   const runs = isActive(cluster, copy, "partly");
@@ -86,8 +86,8 @@ function stoppedLines(view: View, clone: Resource, ordinary: readonly Resource[]
 }
 
 /**
- * In an opt-in cluster, only the nodes where it has been probed. A bundle's node counts only if it has a <node>
- * element.
+ * The nodes on which the clone can be shown as stopped. In an opt-in cluster, these are only the nodes where it has
+ * been probed. A bundle's node counts only if it has a <node> element.
  */
 function candidateNodes({ cluster: { definitions, nodes, links } }: View, { instances }: Resource): Node[] {
   const probed = new Set(instances.flatMap(({ facts }) => facts.filter(({ known }) => known).map(({ node }) => node)));

@@ -1,4 +1,6 @@
-// The conditions of resources and nodes, in the terms of Pacemaker's status.
+// Derives the conditions that Pacemaker's status shows, such as unclean or failed, from the scheduler's observation of
+// the cluster. There, a `Fact` is what is known of one instance on one node, a `frozen` instance is one that the
+// cluster leaves as it is, and a `distrusted` node needs a fence.
 
 import { isInMembership } from "../../model/cib/sections.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -17,7 +19,7 @@ export function isOnline({ presence, state }: Node): boolean {
 
 export const isInStandby = (node: Node): boolean => node.standby !== undefined || hasStandbyAttribute(node);
 
-/** It needs a fence, or it is a remote node that will need one unless its connection starts. */
+/** True if the node needs a fence, or is a remote node that will need one unless its connection starts. */
 export function isUncertain(cluster: Observation, node: Node): boolean {
   const connection = cluster.links.get(node)?.connection;
   if (cluster.distrusted.has(node)) return !isBrokenGuest(cluster, node) || connection?.removed === true;
@@ -32,8 +34,8 @@ export function isUncertain(cluster: Observation, node: Node): boolean {
 }
 
 /**
- * A guest node is fenced by a restart of its host, so the host and its resources are shown as failed, and the node not
- * as unclean.
+ * True for a guest node that must be fenced because a resource has failed. A restart of its host fences it, so the
+ * status shows the host and the guest's resources as failed, instead of the node as unclean.
  */
 export function isBrokenGuest({ distrusted }: Observation, node: Node): boolean {
   const distrust = distrusted.get(node);
@@ -44,7 +46,7 @@ export function agentText({ agent }: Primitive): string {
   return [agent.class, agent.provider, agent.type].filter((part) => part !== undefined).join(":");
 }
 
-/** Where it is active, each node once. The target of a migration that has failed to arrive comes before its source. */
+/** The nodes on which the resource is active. After a failed migrate_from, the target comes before the source. */
 export function nodesOf({ instances }: Pick<Resource, "instances">): Node[] {
   const rank = ({ failures }: Fact): number => Number(!failures.some(({ operation }) => operation === "migrate_from"));
   const active = instances.flatMap(({ facts }) =>
@@ -53,7 +55,10 @@ export function nodesOf({ instances }: Pick<Resource, "instances">): Node[] {
   return [...new Set(active.map(({ node }) => node))];
 }
 
-/** An instance on a node that is known to be down counts only if the cluster has left it there. */
+/**
+ * Whether some (`partly`) or all (`fully`) instances are active. An instance on a node that is known to be down counts
+ * only if it is frozen.
+ */
 export function isActive(cluster: Observation, { instances }: Resource, extent: "partly" | "fully"): boolean {
   const isUp = (node: Node): boolean => isOnline(node) || isUncertain(cluster, node);
   const runs = ({ active, frozen }: Instance): boolean => active.some(({ node }) => isUp(node) || frozen !== undefined);
@@ -101,7 +106,7 @@ export function isDisabled({ definition, service }: Resource): boolean {
   return isLimited(definition, service);
 }
 
-/** The effect of a lost ticket is shown separately. */
+/** An instance that is frozen by a lost ticket still counts as managed, because that effect is shown separately. */
 export function isManaged({ instance, definition }: Resource): boolean {
   if (instance === undefined) return definition.settings.managed;
   return instance.frozen === undefined || instance.frozen === "ticket";
@@ -131,12 +136,12 @@ const TRANSITIONS: ReadonlyMap<string | undefined, string> = new Map([
   ["migrate_from", "Migrating"],
 ]);
 
-/** Where an operation other than a probe is in flight. */
+/** The instance's fact on the node where an operation other than a probe is in flight. */
 export function pendingFact({ facts }: Instance): Fact | undefined {
   return facts.find(({ pending, probing }) => pending !== undefined && !probing);
 }
 
-/** Its role, or with `pending` the change of role that is in progress. */
+/** The instance's role, or with `pending` the change of role that is in progress. */
 export function stateText(instance: Instance, pending: boolean): string {
   return (pending ? TRANSITIONS.get(pendingFact(instance)?.pending) : undefined) ?? roleOf(instance);
 }

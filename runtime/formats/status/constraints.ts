@@ -48,8 +48,8 @@ function alternativeRules({ definitions }: Cluster): Set<string | undefined> {
 }
 
 /**
- * The last constraint comes first. So does the last node, unless the rule is an alternative. A ban by a rule has the id
- * of the rule.
+ * The bans whose id begins with `prefix`, in crm_mon's order: constraints and their nodes are both reversed, except for
+ * the nodes of a rule with `boolean-op="or"`. A ban by a rule has the id of the rule.
  */
 function bansOf({ cluster, resources }: View, prefix: string) {
   const ascending = alternativeRules(cluster);

@@ -1,5 +1,6 @@
-// The copies of a clone as Pacemaker's status lists them: their order, and the stopped orphans that the scheduler has
-// no need for.
+// Lists the copies of a clone as Pacemaker's status does. The scheduler has a `Row` for each copy, and a `surplus` row
+// is an orphan. Pacemaker orders the copies differently, and also lists some stopped orphans that the scheduler does
+// not need, so these are added here.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { historiesOf } from "../../model/history/entries.ts";
@@ -12,7 +13,10 @@ export function listedRows(cluster: Observation, service: Service): readonly Row
   if (definition.kind !== "clone" || pool?.unique !== false || model === undefined) return rows;
 
   const instances = rows.flatMap((row) => row.instances);
-  const wanted = Math.max(repeatedHistories(instances), Number(instances.some((one) => isLeftBehind(cluster, one))));
+  const wanted = Math.max(
+    repeatedHistories(instances),
+    Number(instances.some((instance) => isLeftBehind(cluster, instance))),
+  );
   const present = rows.filter((row) => row.surplus && isStopped(row)).length;
   const added = Array.from({ length: Math.max(0, wanted - present) }, (_, at) =>
     orphanRow(model, service.rows.length + at),
@@ -26,13 +30,15 @@ export function listedRows(cluster: Observation, service: Service): readonly Row
 
 const isStopped = ({ instances }: Row): boolean => instances.every(({ active }) => active.length === 0);
 
-/** The scheduler makes a row for a fail count that has no history and no free copy. */
+/** True for a row that the scheduler has made only to hold a fail count, which had no history and no free copy. */
 function holdsOnlyFailCounts(row: Row): boolean {
   const facts = row.instances.flatMap((instance) => instance.facts);
   return row.surplus && isStopped(row) && facts.every(({ history }) => history === undefined);
 }
 
-/** A copy on a guest node whose machine has stopped follows the other active ones. */
+/**
+ * The sort order: active copies, then those on a guest node whose machine has stopped, then stopped copies and orphans.
+ */
 function rankOf({ links }: Observation, row: Row): number {
   if (row.surplus || isStopped(row)) return 2;
   const nodes = row.instances.flatMap(({ active }) => active.map(({ node }) => node));
@@ -40,8 +46,8 @@ function rankOf({ links }: Observation, row: Row): number {
 }
 
 /**
- * Old releases kept a numbered history for each copy. One that follows the active history on its node gets an orphan of
- * its own.
+ * Counts the inactive histories that follow the active history of the same primitive on a node. Old Pacemaker releases
+ * kept a numbered history for each copy, and each of these is listed as an orphan.
  */
 function repeatedHistories(instances: readonly Instance[]): number {
   const active = new Set(instances.flatMap((instance) => instance.active.map(({ history }) => history)));
@@ -55,7 +61,9 @@ function repeatedHistories(instances: readonly Instance[]): number {
   return new Set(repeated).size;
 }
 
-/** A copy that need not wait for a fence is an orphan on a lost node, even if it was stopped there. */
+/**
+ * True if the instance needs no fencing, and has a stopped history on a lost node. It is listed as an orphan even so.
+ */
 function isLeftBehind({ nodes, distrusted }: Observation, { primitive, service, facts }: Instance): boolean {
   const { requires } = primitive.settings;
   if ((requires !== "nothing" && requires !== "quorum") || service.pool?.size === nodes.length) return false;

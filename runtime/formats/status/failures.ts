@@ -46,7 +46,10 @@ export function shownFailures(cluster: Observation): ShownFailure[] {
   return [...found.values()];
 }
 
-/** The filter must name the resource as the operation's key does. Its group or clone does not count. */
+/**
+ * The failures that pass the view's filters. The resource filter must name the resource as the operation's key does;
+ * the name of its group or clone does not match.
+ */
 function failuresIn(view: View): ShownFailure[] {
   return shownFailures(view.cluster).filter(
     ({ key, node }) => showsNode(view, node) && (view.resources?.has(parseOperationKey(key)?.resource ?? "") ?? true),

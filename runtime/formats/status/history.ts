@@ -41,8 +41,8 @@ export function recordedNodes({ definitions, nodes }: Observation): Node[] {
 }
 
 /**
- * The counts are the recorded ones. The planner's leave out what has expired, and charge a host with the failures of
- * its guests.
+ * The node's resource histories, with the fail counts as recorded. The scheduler's counts would differ: they leave out
+ * expired failures, and charge a host with the failures of its guests.
  */
 function historiesOn(cluster: Observation, node: Node): History[] {
   const counts = failCountsOn(node);

@@ -12,7 +12,7 @@ import { isUnclean, showsNode, showsResource, type View } from "./view.ts";
 
 type Health = "green" | "yellow" | "red";
 
-/** The color of its worst health attribute. */
+/** The color of the node's worst health attribute. */
 function nodeHealth({ definitions }: Observation, { attributes }: Node): Health {
   const values = [...attributes].flatMap(([name, value]) => (name.startsWith("#health") ? [value] : []));
   const { colors, healthStrategy } = definitions.properties;
@@ -38,7 +38,7 @@ function nodeState(view: View, node: Node): string {
   return `${mode ?? "online"}${remarks(isBusy && "with active resources")}`;
 }
 
-/** Nodes record their feature set since 3.15.1. */
+/** The Pacemaker feature set of an online member. Nodes have recorded it since the feature set 3.15.1. */
 export function featureSetOf(node: Node, attributes = node.attributes): string | undefined {
   if (!isOnline(node) || node.kind !== "member") return undefined;
   return attributes.get("#feature-set") ?? "<3.15.1";

@@ -23,7 +23,7 @@ export function outlineLines(items: readonly Item[], level = 0): string[] {
   });
 }
 
-/** " (a, b)" from those that apply. */
+/** Formats the arguments that are strings as " (a, b)". Empty if there are none. */
 export function remarks(...all: readonly (string | false | undefined)[]): string {
   const given = all.filter((remark) => typeof remark === "string");
   return given.length === 0 ? "" : ` (${given.join(", ")})`;

@@ -17,7 +17,7 @@ export interface Resource {
   readonly service: Service;
   /** Set for a primitive. */
   readonly instance?: Instance;
-  /** All at or below it. */
+  /** All instances in this resource and its descendants. */
   readonly instances: readonly Instance[];
   /** A group's members, a clone's copies, or the parts of all replicas of a bundle. */
   readonly children: readonly Resource[];
@@ -56,7 +56,9 @@ function buildTree(cluster: Observation): Tree {
   const subjects = new Map<Element, Subject>();
   const running = new Map<Node, Resource[]>(nodes.map((node) => [node, []]));
   const states = nodeStates(definitions.cib);
-  const positions = new Map<Element | undefined, number>(states.flatMap(historiesOf).map((one, at) => [one, at]));
+  const positions = new Map<Element | undefined, number>(
+    states.flatMap(historiesOf).map((history, at) => [history, at]),
+  );
   const positionOf = (subject: Subject): number => positions.get(evidenceOf(subject)) ?? -1;
   const facts = all.flatMap((resource) => resource.instance?.facts.map((fact) => ({ resource, fact })) ?? []);
   for (const subject of facts.sort((a, b) => positionOf(a) - positionOf(b))) {
@@ -108,7 +110,7 @@ export function withDescendants(resource: Resource): Resource[] {
   return [resource, ...resource.children.flatMap(withDescendants)];
 }
 
-/** The outermost resource around it, or itself. */
+/** The top-level resource that contains this resource, or the resource itself. */
 export function rootOf(cluster: Observation, resource: Resource): Resource {
   const parent = treeOf(cluster).parents.get(resource);
   return parent === undefined ? resource : rootOf(cluster, parent);
@@ -143,7 +145,7 @@ export function countInstances(cluster: Observation): { total: number; disabled:
   };
 }
 
-/** Its target-role keeps it below the highest role that it could have. */
+/** True if target-role keeps the resource below the highest role that it could have. */
 export function isLimited({ settings }: Definition, { pool }: Service): boolean {
   return settings.roleLimit === "Stopped" || (settings.roleLimit === "Unpromoted" && pool?.promotable === true);
 }
@@ -154,7 +156,7 @@ export function isBlocked(cluster: Observation, instance: Instance): boolean {
   return frozen === "multiple-active" || awaitsOperator || isStranded(cluster, instance);
 }
 
-/** Its stop has failed for good, on a lost node that cannot be fenced. */
+/** True if the instance's stop has failed for good, on a lost node that cannot be fenced. */
 export function isStranded(cluster: Observation, { active }: Instance): boolean {
   return active.some(
     ({ node, excludes }) =>

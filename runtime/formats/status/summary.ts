@@ -58,7 +58,7 @@ export const updateLine = (epochSeconds: number): string => `Last updated: ${clo
 
 const coordinatorOf = ({ nodes }: Observation): Node | undefined => nodes.find((node) => node.isCoordinator);
 
-/** That there is no coordinator is shown unasked. */
+/** The items of the wanted parts. The lack of a coordinator is shown even if "dc" is not wanted. */
 function shownParts<Item>(cluster: Observation, wanted: ReadonlySet<string>, items: Record<SummaryPart, Item[]>) {
   const all = ["stack", "dc", "times", "counts", "options"] as const;
   const shown = all.filter((part) => wanted.has(part) || (part === "dc" && coordinatorOf(cluster) === undefined));

@@ -8,20 +8,23 @@ import type { Release } from "./results.ts";
 export interface View {
   readonly cluster: Cluster;
   readonly release: Release;
+  /** Also show stopped resources. */
   readonly inactive: boolean;
   /** "Starting" instead of "Started" while the operation runs. */
   readonly pending: boolean;
   /** Node ids, every instance of a clone, and implicit resources. */
   readonly detail: boolean;
+  /** Count the primitives by agent instead of listing them. */
   readonly brief: boolean;
+  /** List the active resources under their nodes. */
   readonly byNode: boolean;
   /** A primitive's line names its nodes. */
   readonly withNode: boolean;
   /** Show the effects of lost tickets: unclean nodes and blocked resources. */
   readonly lostTickets: boolean;
-  /** Names in lower case; undefined: all. */
+  /** The nodes to show, by name in lower case. Undefined shows all. */
   readonly nodes: ReadonlySet<string> | undefined;
-  /** Ids; undefined: all. */
+  /** The resources to show, by id. Undefined shows all. */
   readonly resources: ReadonlySet<string> | undefined;
   /** The attributes that the reader may see. */
   readonly visibleAttributes: (node: Node) => Values;
@@ -54,7 +57,7 @@ export function isUnclean({ cluster, lostTickets }: View, node: Node): boolean {
   return isUncertain(cluster, node) && (lostTickets || cluster.distrusted.get(node)?.kind !== "ticket-lost");
 }
 
-/** It is held by a failure, by running twice, or by a lost ticket with loss-policy=freeze. */
+/** True if the instance is blocked by a failure, by running twice, or by a lost ticket with loss-policy=freeze. */
 export function isShownBlocked({ cluster, lostTickets }: View, instance: Instance): boolean {
   return isBlocked(cluster, instance) || (lostTickets && instance.frozen === "ticket");
 }

@@ -91,9 +91,9 @@ export type AlertsEffect =
   | { readonly type: "event"; readonly event: UntimedEvent };
 
 interface Routing {
-  /** Only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
+  /** The alert is only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
   readonly isSummary?: boolean;
-  /** It ends a failure that `failures-only` recipients were told of, so those with `outage-ends` get it. */
+  /** The alert ends a failure of which `failures-only` recipients were told. Those with `outage-ends` get it too. */
   readonly isAllClear?: boolean;
 }
 
@@ -115,11 +115,11 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #sinks: readonly Sink[] = [];
   #hasRules = false;
   #isCoordinator = false;
-  /** A risk has been sent as a failure, and has not ended. */
+  /** A failover risk was announced as a failure, and has not ended yet. */
   #hasPagedRisk = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
-  /** Of this node, and of each remote node that it owns. */
+  /** The last operation result of this node, and of each remote node that it owns, to skip repeated results. */
   readonly #lastResults = new Map<OperationResult["node"], Pick<OperationResult, "incarnation" | "callId">>();
   #epochOffsetMs = 0;
   #effects: AlertsEffect[] = [];
@@ -203,7 +203,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     for (const [id, incarnation] of [...this.#announced]) {
       if (incarnations.get(id) === incarnation) continue;
       this.#announced.delete(id);
-      const departure = view.departures.find((one) => one.id === id && one.incarnation === incarnation);
+      const departure = view.departures.find((gone) => gone.id === id && gone.incarnation === incarnation);
       const cause = departure?.cause ?? (incarnations.has(id) ? "restarted" : "unreachable");
       if (this.#isCoordinator) this.#emit(nodeLost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
@@ -217,7 +217,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
-  /** A cluster stop loses quorum on purpose. */
+  /** Announces a loss of quorum, except during a cluster stop, which loses quorum on purpose. */
   #announceQuorum(quorumState: QuorumState, nowMs: number): void {
     const hadQuorum = this.#quorumState?.quorate === true;
     this.#quorumState = quorumState;
@@ -226,18 +226,25 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#emit(alert, nowMs, { isSummary: true });
   }
 
-  /** The node's return was announced before, and is repeated for recipients that keep the last state of each node. */
+  /**
+   * Announces that a node was down without anybody noticing, as in a power cut. The node's return, which was announced
+   * before, is then repeated for recipients that keep the last state of each node.
+   */
   #onUnseenLoss(name: string, nowMs: number): void {
     this.plannedWork.foundUnseenLoss(nowMs + this.#epochOffsetMs);
 
     const member = this.#config.nodes.find((node) => node.name === name);
+    // A member reports its own loss, and the coordinator reports that of a remote node.
     if (member === undefined ? !this.#isCoordinator : member.id !== this.#config.self) return;
     const node = member ?? { id: REMOTE_NODE_ID, name };
     this.#emit(nodeLostUnseen(node), nowMs);
     this.#emit(nodeJoined(node), nowMs);
   }
 
-  /** In a partition that may not act, the lost quorum is the news. */
+  /**
+   * Announces that a failover is at risk, or no longer is. A partition that may not run services only logs this: there,
+   * the alert about the lost quorum is what matters.
+   */
   #announceRisk(change: RiskChange, nowMs: number): void {
     const { atRisk, isPlanned } = change;
     const alert = withPlanned(riskChanged(this.#nodeOf(this.#config.self), change), isPlanned);
@@ -270,7 +277,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   #onResult(result: OperationResult, nowMs: number): void {
-    // Repeated for a new coordinator.
+    // Skip a result that the executor repeats for a new coordinator.
     const { node, incarnation, callId } = result;
     const last = this.#lastResults.get(node);
     if (last?.incarnation === incarnation && callId <= last.callId) return;

@@ -1,4 +1,4 @@
-// Detects the instances of a node entering and leaving the degraded state, from their monitors' reports.
+// Detects when a resource instance on a node becomes degraded or recovers, from the reports of its monitor.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -18,17 +18,17 @@ import { OWNER, remoteStates } from "../remote/node-state.ts";
 import type { PlannedWork } from "./planned-work.ts";
 
 /**
- * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the
- * operation. So an instance has recovered only if it still runs after this time.
+ * How long an instance must keep running without a degraded report to count as recovered. A report is also removed when
+ * its instance fails or stops, and that removal reaches the CIB a moment before the result of the operation.
  */
 export const RECOVERY_DELAY_MS = 2_000;
-/** How often a planned degradation is checked for having outlasted its work. */
+/** How often to check whether planned work (planned-work.ts) still explains a degradation. */
 const RECHECK_MS = 1_000;
 
 export interface HealthChange {
   readonly resource: string;
   readonly promoted: boolean;
-  /** Of its recurring monitor; 0 without one. */
+  /** The interval of its recurring monitor; 0 if it has none. */
   readonly intervalMs: number;
   /** The reason; undefined on recovery. */
   readonly degraded: string | undefined;
@@ -59,7 +59,8 @@ export class Degradations {
 
   /**
    * The changes since the last call. An instance that stops or fails is dropped silently, because that has its own
-   * alert. A planned degradation is announced again when it is no longer expected, and any when it becomes an outage.
+   * alert. A degradation is announced a second time if planned work stops explaining it, or if the service becomes
+   * unavailable.
    */
   changes(cib: Element, nodeId: string, moment: Moment, nowMs: number, work: PlannedWork): HealthChange[] {
     const state = nodeState(cib, nodeId);
@@ -78,7 +79,8 @@ export class Degradations {
       const report = reportOf(resource);
       if (report.unavailable !== undefined) return work.expectsOutage(resource, epochMs);
 
-      // Planned work causes no refused write, no agent that cannot be called, and no monitor that cannot tell.
+      // Planned work never explains a refused write, an agent that cannot be called, or a monitor that cannot tell the
+      // state (`assumed`).
       if (report.degraded !== reasons.get(baseId(resource)) || isUncallable(report.degraded ?? "")) return false;
       if (report.assumed) return false;
       return work.expectsDegradation({ resource, promoted, node: state.attributes["uname"] ?? "" }, epochMs);
@@ -110,14 +112,14 @@ export class Degradations {
   }
 }
 
-/** For a member, and for the remote nodes whose connections it owns. */
+/** Tracks the degradations of a member, and of the remote nodes whose connections it owns. */
 export class OwnedDegradations {
   readonly #self: NodeId;
   readonly #work: PlannedWork;
   /** By node id. */
   #nodes = new Map<string, Degradations>();
   #cib: Element | undefined;
-  /** The first of all nodes. It is read after every input. */
+  /** The earliest deadline of all nodes. Cached, because it is read after every input. */
   #deadlineMs: number | undefined;
 
   constructor(self: NodeId, work: PlannedWork) {
@@ -149,7 +151,7 @@ export class OwnedDegradations {
   }
 }
 
-/** By resource id. */
+/** Why each resource is degraded, by resource id: its monitor's report, or a write of its agent that was refused. */
 function degradedReasons(cib: Element, attributes: ReadonlyMap<string, string>): Map<string, string> {
   const reasons = new Map<string, string>();
   for (const [name, value] of attributes) {

@@ -132,7 +132,7 @@ export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes
   return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
 }
 
-/** The readiness assessment has found a new fault, or the last one is gone. */
+/** The readiness assessment has found a new problem that puts a failover at risk, or the last such problem is gone. */
 export interface RiskChange {
   readonly atRisk: boolean;
   readonly isPlanned?: boolean;

@@ -1,13 +1,18 @@
-// Detects services that should run and do not. No operation fails when a service has no eligible node, so only the
-// status shows it. The coordinator asks its host for it, while idle, after the histories or the configuration have
-// changed.
+// Decides when to alert about an outage: a service that should run and does not.
+//
+// If a service has no eligible node, no operation fails, so only the status shows the outage. After the histories or
+// the configuration have changed, the coordinator waits until it is idle, and then asks its host which services are
+// down (outages.ts).
 
 import { childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import type { OutagesFound } from "../messages.ts";
 
-/** An idle cluster may still wait for a first ping result, or for replicas to elect a primary. */
+/**
+ * How long a service must be down before it is reported. An idle cluster may still be waiting for a first ping result,
+ * or for replicas to elect a primary.
+ */
 export const OUTAGE_DELAY_MS = 30_000;
 /** Debounces changes. */
 const CHECK_DELAY_MS = 2_000;
@@ -25,7 +30,10 @@ export class Outages {
   #checkAtMs: number | undefined;
   /** The CIB of the open query. */
   #queried: Element | undefined;
-  /** By resource. `dueMs` is undefined once it is reported. `hasAlert`: it was not merely counted. */
+  /**
+   * The current outages, by resource. `dueMs` is undefined once the outage is reported. `hasAlert`: the outage got an
+   * alert of its own, instead of only being counted in another.
+   */
   #down = new Map<string, { readonly outage: Outage; dueMs: number | undefined; hasAlert?: boolean }>();
 
   deadlineMs(): number | undefined {
@@ -76,7 +84,10 @@ export class Outages {
   }
 }
 
-/** Without the node attributes, which change with each report of a monitor. */
+/**
+ * The parts of the CIB whose change triggers a check. Node attributes are left out, because they change with each
+ * report of a monitor.
+ */
 function relevantParts(cib: Element): Element[] {
   return [...childrenNamed(cib, "configuration"), ...nodeStates(cib).flatMap((state) => childrenNamed(state, "lrm"))];
 }

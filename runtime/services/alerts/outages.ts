@@ -1,4 +1,4 @@
-// Finds the services that should run and do not, for outage-tracker.ts. It runs as an observer's job.
+// Finds the services that should run and do not. The host runs this search when outage-tracker.ts asks for it.
 
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
@@ -39,7 +39,7 @@ export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinute
   });
 }
 
-/** Undefined if all of `wanted` serve. */
+/** Why the resource is down. Undefined if all of its primitives in `wanted` run, and one is promoted if need be. */
 function reasonOf(
   resource: ResourceStatus,
   wanted: readonly ResourceStatus[],

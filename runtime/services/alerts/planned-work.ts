@@ -1,5 +1,11 @@
-// Decides which effects belong to planned work, for the availability record, the alerts and the status. Each node
-// follows its own CIB, so this works under a coordinator of any release. See docs/internals/replicated-state.md.
+// Decides whether an outage or a degradation is an expected effect of planned work, for the availability record, the
+// alerts and the status. See docs/internals/replicated-state.md.
+//
+// A trigger is a change on which the cluster acts (triggers.ts). A request is a planned trigger, such as a change of
+// the configuration. A procedure is a command with several steps: `systole patch`, or a command that marks its
+// resources with a lease.
+//
+// Each node follows its own copy of the CIB, so this works under a coordinator of any release.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -11,11 +17,13 @@ import { type CibChange, readChange, type Trigger } from "./triggers.ts";
 
 /** A change has had its effect once no operation has run for this long. */
 const SETTLED_MS = 10_000;
-/** How long a service may not serve after a planned operation: as long as the alerts wait for any stopped service. */
+/** How long a service may be down after a planned operation. The alerts wait as long for any stopped service. */
 export const INTERRUPTION_MS = 30_000;
-/** How long it may be degraded: a replica connects and catches up, and a monitor has to see that. */
+/**
+ * How long a service may be degraded after a planned operation: a replica must catch up, and a monitor must see that.
+ */
 export const CATCH_UP_MS = 60_000;
-/** The limit for a slow operation, a copy of data and a recovery, each of which may hang for hours. */
+/** The longest time that counts for a slow operation, a copy of data or a recovery. Each of them may hang for hours. */
 export const SLOW_MS = 300_000;
 
 export interface DegradedInstance {
@@ -27,10 +35,10 @@ export interface DegradedInstance {
 export class PlannedWork {
   #cib: Element | undefined;
   #trigger: Trigger | undefined;
-  /** Triggers and operations have followed each other without a pause between these two times. */
+  /** The beginning and the latest activity of the current series of triggers and operations. A pause ends a series. */
   #beginEpochMs = 0;
   #activeEpochMs = 0;
-  /** A resource has failed or a node was lost since the last request, so nothing is expected. */
+  /** A resource has failed or a node was lost since the last request, so no effect counts as planned. */
   #hasFailed = false;
   #unseenLossEpochMs = Number.NEGATIVE_INFINITY;
   /** The last planned operation of each primitive. `isInterrupted`: the service may be down because of it. */
@@ -39,9 +47,12 @@ export class PlannedWork {
   /** When each primitive has failed, until it is started again. */
   readonly #failed = new Map<string, number>();
 
+  /** Makes `trigger` the explanation of the operations that follow, unless the current trigger explains them better. */
   triggered(trigger: Trigger): void {
     const current = this.triggerAt(trigger.epochMs);
+    // A planned stop removes the attributes that the stopped resource has set.
     if (current?.isPlanned && trigger.isRemoval && !trigger.isPlanned) return;
+    // The changed resource may name a network interface that does not exist.
     if (current?.changesResources && trigger.isDeadLink) return;
     // A loss on one node explains more than a gain on another.
     const isLoss = current?.isPlanned === false && !current.isImprovement;
@@ -73,32 +84,39 @@ export class PlannedWork {
     if (this.#hasFailed) this.#affected.clear();
   }
 
-  /** The CIB shows no loss before the start that follows a power cut. */
+  /** Records that nodes were down unnoticed, as in a power cut. The CIB alone would show only their planned return. */
   foundUnseenLoss(epochMs: number): void {
     this.#unseenLossEpochMs = epochMs;
     this.#hasFailed = true;
     this.#affected.clear();
   }
 
-  /** The change on which the cluster was acting. Undefined if there was none, as when a date rule applies. */
+  /**
+   * The trigger on which the cluster was acting at that time. Undefined if there was none, as when a date rule applies.
+   */
   triggerAt(epochMs: number): Trigger | undefined {
     return epochMs - this.#activeEpochMs > SETTLED_MS ? undefined : this.#trigger;
   }
 
-  /** It or a prerequisite has failed and is not back, so a request does not explain what happens to it. */
+  /** True if the resource or a prerequisite has failed and is not back. A request then does not explain its state. */
   isRecovering(resource: string, epochMs: number): boolean {
     if (this.#cib === undefined || this.#failed.size === 0) return false;
     const ids = [baseId(resource), ...prerequisitesOf(this.#cib, baseId(resource))];
     return ids.some((id) => epochMs - (this.#failed.get(id) ?? Number.NEGATIVE_INFINITY) < SLOW_MS);
   }
 
-  /** Of the resources with a running operation, the primitives for which it belongs to a request. */
+  /**
+   * Takes the resources that have a running operation, and returns the primitives whose operation a request has caused.
+   */
   plannedAmong(resources: readonly string[], epochMs: number): string[] {
     const ids = resources.map(baseId).filter((id) => this.#isRequested(id, epochMs));
     return this.triggerAt(epochMs - 2 * SLOW_POLL_MS) ? ids : ids.filter((id) => this.isCatchingUp(id, epochMs));
   }
 
-  /** No procedure extends this: a service that stays down is a failure, whatever the cause. */
+  /**
+   * True if planned work explains that the resource is down. A procedure does not extend the time for that: a service
+   * that stays down is a failure, whatever the cause.
+   */
   expectsOutage(resource: string, epochMs: number): boolean {
     if (this.isRecovering(resource, epochMs)) return false;
     return this.#isInterrupted(baseId(resource), epochMs) || this.#mayBeInProgress(baseId(resource), epochMs);
@@ -108,7 +126,8 @@ export class PlannedWork {
     const id = baseId(resource);
     if (this.#mayBeInProgress(id, epochMs) || this.isCatchingUp(id, epochMs)) return true;
 
-    // A primary misses the replica that is being patched. The other replicas have no such excuse.
+    // While a node is patched, its own instance may be degraded, and so may the primary, which lacks that replica. The
+    // other replicas should be healthy.
     const patched = this.#patchedNode(epochMs);
     const isPatched = patched !== undefined && (promoted || patched === node);
     return this.#affected.has(id) && (isPatched || this.#leased(epochMs).includes(id));
@@ -123,6 +142,7 @@ export class PlannedWork {
     return { interrupted: ids.filter((id) => this.#isInterrupted(id, epochMs)) };
   }
 
+  /** True shortly after a planned operation of the primitive, or after the copy of data that followed it. */
   isCatchingUp(id: string, epochMs: number): boolean {
     const { endEpochMs = Number.NEGATIVE_INFINITY, copyEpochMs = endEpochMs } = this.#affected.get(id) ?? {};
     const lastEpochMs = this.#ongoing.copying.includes(id) ? epochMs : Math.max(endEpochMs, copyEpochMs);
@@ -134,6 +154,7 @@ export class PlannedWork {
     return this.#trigger.isRepair === true || !this.isRecovering(id, epochMs);
   }
 
+  /** Attributes a finished operation to the current trigger, and records its resource as affected if it was planned. */
   #follow({ resource, name, beginEpochMs, endEpochMs }: CibChange["operations"][number]): void {
     // After a planned start, the election may take a while, and the new primary waits for its first replica.
     const isElected = name === "promote" && this.isCatchingUp(resource, beginEpochMs);
@@ -148,7 +169,10 @@ export class PlannedWork {
     this.#affected.set(resource, { endEpochMs: lastEpochMs, isInterrupted });
   }
 
-  /** A slow operation is taken to end at the limit, until it has ended. What was stopped for it has to wait, too. */
+  /**
+   * Tracks slow operations and copies of data. While a planned slow operation runs, it is assumed to end `SLOW_MS`
+   * after its trigger. The same holds for the interrupted services that depend on its resource.
+   */
   #followOngoing(cib: Element, epochMs: number): void {
     const before = this.#ongoing;
     this.#ongoing = ongoingWork(cib);
@@ -172,7 +196,10 @@ export class PlannedWork {
     for (const id of this.#affected.keys()) if (!this.isCatchingUp(id, epochMs)) this.#affected.delete(id);
   }
 
-  /** The CIB shows an operation only when it has ended, and other instances feel it before. */
+  /**
+   * True if a planned operation of the primitive may be running. The CIB shows an operation only when it has ended, but
+   * other instances may be affected before that.
+   */
   #mayBeInProgress(id: string, epochMs: number): boolean {
     const trigger = this.triggerAt(epochMs);
     if (trigger === undefined || !this.#isRequested(id, epochMs)) return false;

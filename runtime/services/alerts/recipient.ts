@@ -25,6 +25,7 @@ export interface RecipientDeps {
   emit(event: UntimedEvent): void;
 }
 
+/** What a call does: test the recipient, report the number of dropped alerts, or deliver an alert. */
 type Item = "check" | "count" | "alert";
 
 export class Recipient {
@@ -42,7 +43,7 @@ export class Recipient {
   /** The endpoint is gone; alerts are dropped without an attempt. */
   #isGone = false;
   #lastReason = "";
-  /** `unusable`: a local check is enough to detect it. */
+  /** Why delivery fails, if it does. A successful check ends `unusable`, but only a delivery ends `unreached`. */
   #failing: "unusable" | "unreached" | undefined;
   /** Rate-limits the event about dropped alerts to the 1st, 10th, 100th and so on. */
   #droppedInARow = 0;
@@ -204,7 +205,9 @@ export class Recipient {
     this.#deps.emit({ kind: "alert", code: "alert-failed", text, severity, resource: this.#sink.id });
   }
 
-  /** Takes the sequence number of the last dropped alert, so that numbers keep increasing. */
+  /**
+   * The notice of dropped alerts. It takes the sequence number of the last of them, so that numbers keep increasing.
+   */
   #countOf({ count, last }: { readonly count: number; readonly last: Alert }): DroppedAlert {
     const reason = this.#lastReason;
     const text = `${count === 1 ? "An alert before this one was" : `${count} alerts before this one were`} dropped: ${reason}`;

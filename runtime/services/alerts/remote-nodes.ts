@@ -1,12 +1,12 @@
-// The alerts about remote and guest nodes that connect or are lost. They are in no view, so their states in the CIB
-// tell.
+// Generates the alerts about remote and guest nodes that connect or are lost. Such nodes are in no view, so the alerts
+// follow their <node_state> in the CIB.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isSilent } from "../../model/status/remote-nodes.ts";
 import { remoteStates } from "../remote/node-state.ts";
 import { type AlertEvent, nodeJoined } from "./events.ts";
 
-/** As in Pacemaker's alerts. */
+/** The node id of every remote node in an alert, as in Pacemaker. */
 export const REMOTE_NODE_ID = 0;
 
 /** Every member follows the states, so that a new coordinator repeats nothing. */
@@ -25,7 +25,7 @@ export class RemoteNodeAlerts {
     for (const state of remoteStates(cib)) {
       const { id: node = "", in_ccm: isUp, expected, node_fenced: fenced } = state.attributes;
       const wasUp = before?.has(node) === true;
-      // Between two owners, it is neither connected nor lost.
+      // While the connection moves from one member to another, the node does not count as lost.
       const isMoving = !isSilent(state) && expected !== "down";
       if (isUp === "true" || (wasUp && isMoving)) connected.add(node);
       if (before === undefined || connected.has(node) === wasUp) continue;

@@ -26,6 +26,7 @@ export interface Sink extends AlertSink {
   readonly timestampFormat: string;
   readonly kinds: ReadonlySet<SelectedKind>;
   readonly failuresOnly: boolean;
+  /** With `failuresOnly`: the recipient is also told when a failure ends. */
   readonly outageEnds: boolean;
   /** The selected attribute names; undefined selects all. */
   readonly attributes: ReadonlySet<string> | undefined;

@@ -1,4 +1,5 @@
-// Detects the stray copies that appear and disappear on a member, and on the remote nodes that it owns.
+// Detects stray copies (services that run where the cluster has them stopped) as they appear and disappear on a
+// member, and on the remote nodes that it owns.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

@@ -1,4 +1,5 @@
-// Reads what has happened between two CIBs: a request or another trigger of operations, a failure, and the operations.
+// Compares two CIBs for planned-work.ts. It finds the trigger (the change on which the cluster will act), the failures,
+// and the operations that have ended.
 
 import { isByAgent } from "../../kernel/cib/authors.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -17,14 +18,16 @@ const REQUESTS: ReadonlySet<string> = new Set(["shutdown", "standby", "maintenan
 
 export interface Trigger {
   readonly epochMs: number;
+  /** An operator has caused it, or a node has returned. */
   readonly isPlanned: boolean;
   /** An attribute is gone, which also happens when the resource that sets it is stopped. */
   readonly isRemoval?: boolean;
-  /** A link is down without having been unsteady, as when a resource is given an interface that does not exist. */
+  /** A network link is down at its first report, as when a resource is given an interface that does not exist. */
   readonly isDeadLink?: boolean;
   readonly changesResources?: boolean;
   /** The node whose attribute has changed. */
   readonly node?: string | undefined;
+  /** The node's connectivity, carrier or health has become better. */
   readonly isImprovement?: boolean;
   /** A cleanup or the return of a node, which brings back what has failed. */
   readonly isRepair?: boolean;
@@ -68,13 +71,18 @@ function compare(before: Element, cib: Element): CibChange {
   const changesResources = configSection(before, "resources") !== configSection(cib, "resources");
   const request = { isPlanned: true, changesResources, text: "a change of the configuration" };
   return {
-    trigger: isRequested(before, cib) ? request : (triggers.findLast((one) => !one.isImprovement) ?? triggers.at(-1)),
+    trigger: isRequested(before, cib)
+      ? request
+      : (triggers.findLast((found) => !found.isImprovement) ?? triggers.at(-1)),
     failures: changes.flatMap(({ failures }) => failures),
     operations: changes.flatMap(({ operations }) => operations),
   };
 }
 
-/** Every change carries its author, but of several only the last one is known. */
+/**
+ * True if an operator has changed the configuration, and not an agent or the cluster's own bookkeeping. The CIB names
+ * only the author of its last change, so several changes at once are never attributed to an agent.
+ */
 function isRequested(before: Element, cib: Element): boolean {
   if (childNamed(before, "configuration") === childNamed(cib, "configuration")) return false;
 
@@ -90,6 +98,7 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const { uname, in_ccm: isMember } = state.attributes;
   const wasMember = earlier?.attributes["in_ccm"] === "true";
   if (isMember !== "true") {
+    // Only the unexpected loss of a member is a failure. It hits the resources that were started there.
     if (!wasMember || state.attributes["expected"] !== "member") return quiet;
     const starts = historiesOf(earlier)
       .flatMap(lastOperationOf)
@@ -128,7 +137,10 @@ function valuesOf(state: Element | undefined): Map<string, string | undefined> {
 
 const ruleAttributes = memoize((constraints: Element) => new Set(attributesReadBy(constraints)));
 
-/** Promotion scores do not count, even in a rule: agents change them during every planned switchover. */
+/**
+ * True if the node attribute can move resources. Promotion scores do not count, even in a rule: agents change them
+ * during every planned switchover.
+ */
 function decidesPlacement(cib: Element, name: string): boolean {
   if (name.startsWith(PROMOTION_SCORE)) return false;
   if (name.startsWith("#health") || name.startsWith(CARRIER_PREFIX)) return true;
@@ -146,7 +158,7 @@ function lastOperationOf(history: Element): Operation[] {
   }));
 }
 
-/** The history has the start of an operation in whole seconds. */
+/** The latest time at which the operation can have ended. The history has its start only in whole seconds. */
 export function latestEndEpochMs({ attributes }: Element): number {
   return 1_000 * (Number(attributes["last-rc-change"] ?? 0) + 1) + Number(attributes["exec-time"] ?? 0);
 }

@@ -1,9 +1,12 @@
 // Monitors the arbiter and, on the coordinator of a primary view, grants or revokes its vote.
 //
-// The vote is a committed log entry that names the register, so both sides of a partition agree on it. Only a majority
-// of the nodes themselves changes it. It is granted, with a freshly initialised register, when the voter list is
-// settled and its total is even. It is revoked before that list or the quorum mode changes, and when the
-// register has lost its state or would refuse everybody.
+// The arbiter keeps a register: a small text that is replaced by compare-and-swap, and that names the half which has
+// won a tie. The arbiter's vote is a committed log entry that names the register, so both sides of a partition agree
+// on it. Only a majority of the nodes themselves changes that entry.
+//
+// The vote is granted, with a freshly initialised register, when the voter list is settled and its total is even. It
+// is revoked before that list or the quorum mode changes, and when the register has lost its state or would refuse
+// everybody.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
@@ -32,7 +35,10 @@ const CHECK_INTERVAL_MS = 30_000;
 const RETRY_MS = 5_000;
 /** Delay after a new view or configuration. */
 const SETTLE_MS = 500;
-/** A health check that fails only warns and is repeated. The vote has its own limit (kernel/quorum/claim.ts). */
+/**
+ * The timeout of this monitor's calls, whose failure only warns. The call in a tie has its own
+ * (kernel/quorum/claim.ts).
+ */
 const CALL_TIMEOUT_MS = 5_000;
 
 export interface ArbiterMonitorConfig {
@@ -43,9 +49,9 @@ export interface ArbiterMonitorConfig {
 }
 
 export interface ArbiterStatus {
-  /** It has a vote. */
+  /** The arbiter has a vote. */
   readonly votes: boolean;
-  /** Undefined if it was not checked from this node yet, or is not in its configuration. */
+  /** Undefined if this node has not checked the arbiter yet, or its configuration names none. */
   readonly reachable?: boolean;
   /** The half that last got the vote. */
   readonly given?: { readonly members: readonly NodeId[]; readonly primaryNumber: number };
@@ -70,6 +76,10 @@ export type ArbiterMonitorEffect =
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "event"; readonly event: UntimedEvent };
 
+/**
+ * The step in progress. `look` reads the register, `set-up` initialises it, `prove` tests that it rejects a stale
+ * write, and `write` commits the grant or revocation of the vote.
+ */
 type Pending =
   | { readonly kind: "look"; readonly id: string }
   | { readonly kind: "set-up" | "prove"; readonly id: string; readonly setUp: SetUp }
@@ -89,8 +99,9 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #nextMs: number | undefined;
   #count = 0;
   #reachable: { readonly yes: boolean; readonly text: string; readonly checkedMs: number } | undefined;
+  /** The content of the register, as last read. */
   #held: Lineage | undefined;
-  /** The state of a requested check. One that had begun before the request does not count. */
+  /** The state of a requested check. A check that began before the request does not satisfy it. */
   #request: "due" | "running" | undefined;
   #lastReported = "";
   #wanted: string;
@@ -107,7 +118,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     return this.#pending?.id === callId;
   }
 
-  /** It has a vote, and is not known to be out of reach. */
+  /** The arbiter has a vote, and is not known to be unreachable. */
   get couldVote(): boolean {
     return committedArbiter(this.#cib) !== undefined && this.#reachable?.yes !== false;
   }
@@ -198,7 +209,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   #check(nowMs: number): void {
     this.#nextMs = nowMs + CHECK_INTERVAL_MS;
-    // This needs no response, so that an arbiter which is gone can be given up.
+    // Revoke the vote before calling the arbiter, so that an arbiter which is gone can be given up.
     const obstacle = this.#obstacle;
     if (obstacle !== undefined) this.#revokeVote(obstacle);
     if (this.#pending !== undefined) return;

@@ -45,7 +45,7 @@ export type AttributesInput =
   | { readonly type: "flush" }
   /** A member's report to the controller, which must not overtake that member's updates. */
   | { readonly type: "report"; readonly from: NodeId; readonly report: Report }
-  /** Without dampening, it is answered once it is committed. */
+  /** A client's request. Without dampening, it is answered once the update is committed. */
   | { readonly type: "request"; readonly from: NodeId; readonly request: AttributeRequest }
   /** An update for the coordinator to write. On another node, it only supersedes the update that is held there. */
   | (SentUpdate & { readonly type: "set" })
@@ -58,7 +58,7 @@ export type AttributesInput =
 export type AttributesEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
   | { readonly type: "report"; readonly report: Report }
-  /** The report follows after a commit. */
+  /** The report is held back. It follows as `report` when its node's updates are committed. */
   | { readonly type: "report-held"; readonly report: Report }
   /** Valid in this view only. */
   | { readonly type: "change"; readonly request: ChangeRequest };
@@ -79,7 +79,7 @@ interface WaitingAttribute {
 
 const BUSY = { code: "busy", reason: "Too many updates of attributes are pending. Try again later." } as const;
 
-/** What an agent writes is sanitized rather than refused. */
+/** The input for an agent's write. Invalid characters are sanitized instead of refused. */
 export function agentWrite({ name, value, ...rest }: OwnWrite): AttributesInput {
   return { ...rest, type: "own", name: sanitizeValue(name), value: value && sanitizeValue(value) };
 }
@@ -90,7 +90,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   /** On the coordinator, by attribute name. */
   readonly #waiting = new Map<string, WaitingAttribute>();
   readonly #reports = new HeldReports();
-  /** One at a time, because each depends on the committed state. */
+  /** The write that is not committed yet. There is only one, because each write depends on the committed state. */
   #pendingWrite: { readonly request: ChangeRequest; readonly values: readonly WaitingValue[] } | undefined;
   #isCoordinator = false;
   #cib: Element | undefined;
@@ -200,7 +200,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
 
   #follow(coordinator: NodeId | undefined): void {
     this.#isCoordinator = coordinator === this.#config.self;
-    // The nodes send their updates and reports again.
+    // Drop the coordinator's state. The nodes send their updates and reports to the new coordinator again.
     if (!this.#isCoordinator) {
       this.#waiting.clear();
       this.#reports.clear();
@@ -271,7 +271,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     const write = this.#pendingWrite;
     if (write?.request.id !== requestId) return;
 
-    // The retries end with the view: a member that holds up a commit is evicted.
+    // Repeat the write. This cannot go on for ever: a member that holds up a commit is evicted, which ends the view.
     if (outcome.outcome === "unknown") {
       this.#effects.push({ type: "change", request: write.request });
       return;

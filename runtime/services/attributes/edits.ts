@@ -32,8 +32,8 @@ export function attributeEdit(cib: Element, nodeId: string, name: string, value:
   }
   if (value === null) return undefined;
   const set = `status-${nodeId}`;
-  // Pacemaker also replaces invalid id characters with a dot. All letters are valid, or two names of one length could
-  // get the same id.
+  // Replace invalid id characters with a dot, as Pacemaker does. Letters of all scripts stay, because two non-ASCII
+  // names of the same length would otherwise get the same id.
   const id = `${set}-${name}`.replaceAll(/[^\p{L}\p{N}\p{M}_.-]/gu, ".");
   return { edit: "set", path: pairPath(nodeId, set, id), attributes: { name, value } };
 }

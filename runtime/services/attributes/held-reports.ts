@@ -1,19 +1,16 @@
 // The coordinator's queue of operation reports that wait for the commit of attributes.
 //
-// An agent's write returns at once, so that no operation depends on a coordinator. Instead, a node's report does not
-// overtake the undampened updates that the node has sent before it. Attributes are committed at once, unless a
-// configuration change is ahead of them. So a report rarely waits.
+// An agent's write of an attribute returns at once, so that no operation depends on a coordinator. The controller must
+// still see the attribute before the operation's result. So a node's report waits for the undampened updates that the
+// node has sent before it. The wait is rare: attributes are committed at once, unless a configuration change is ahead.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { Report } from "../controller/planning/background-plan.ts";
 
 export class HeldReports {
-  /** By the nodes that have an update in the pending write. */
+  /** The reports that wait for the write in progress. Each node with an update in that write has an entry. */
   #afterPending = new Map<NodeId, Report[]>();
-  /**
-   * By the nodes that have an update in the next write. A report waits for no later one, so a busy agent cannot starve
-   * it.
-   */
+  /** The same for the next write. A report never waits for a later write, so a busy agent cannot starve it. */
   #afterNext = new Map<NodeId, Report[]>();
 
   updateReceived(from: NodeId): void {

@@ -21,8 +21,10 @@ export interface AttributeRequestsDeps {
 
 interface Pending {
   readonly request: AttributeRequest;
+  /** The member whose attribute is set; undefined for a remote or unknown node. */
   readonly owner: NodeId | undefined;
   readonly deadlineMs: number;
+  /** The member to which the request was last sent. */
   handler: Member | undefined;
 }
 

@@ -1,8 +1,9 @@
 // The attribute updates that a node holds until they are committed. It sends them to each new coordinator, so a view
 // change loses none.
 //
-// That the CIB shows a value does not prove that its update is committed: an earlier one may still be under way. So an
-// update that somebody waits for, or that follows an uncommitted one, asks for a receipt.
+// A matching value in the CIB does not prove that an update is committed. If the value is 1, and is set to 2 and back
+// to 1, the write of 2 may still be under way. So an update asks the coordinator for a numbered receipt if it follows
+// an uncommitted update, or if a client waits for it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -26,7 +27,7 @@ export interface Update {
   readonly dampeningMs: number;
 }
 
-/** A request that is answered when its update is committed, or a later one of the same attribute. */
+/** A request that is answered when its update, or a later update of the same attribute, is committed. */
 export interface Waiter {
   readonly from: NodeId;
   readonly requestId: string;
@@ -37,7 +38,7 @@ interface HeldUpdate {
   readonly update: Update;
   readonly nodeId: NodeKey;
   readonly followsAnother: boolean;
-  /** The receipts that were asked for in this view. */
+  /** The number of the receipt that was requested in this view, if any. */
   receipt: number | undefined;
   waiters: { readonly waiter: Waiter; receipt: number | undefined }[];
 }
@@ -78,8 +79,8 @@ export class HeldUpdates {
   }
 
   /**
-   * Another node has updated the attribute. Sending ours to the next coordinator would undo that, which only an
-   * unanswered request may do.
+   * Drops the held update, because another node has updated the attribute since. Sending it to the next coordinator
+   * would undo that newer value. The update stays only if a request still waits for it.
    */
   supersede(node: string, name: string): void {
     const key = keyOf(node, name);
@@ -92,15 +93,18 @@ export class HeldUpdates {
       if (update.dampeningMs > 0) this.add(nodeId, { ...update, dampeningMs: 0 });
   }
 
-  /** Undefined while no view is established. */
+  /**
+   * Sends the held updates to the coordinator of a new view. `coordinator` is undefined while no view is established.
+   */
   follow(coordinator: NodeId | undefined): void {
     this.#coordinator = coordinator;
     for (const [key, held] of [...this.#held].sort(([a], [b]) => compareText(a, b))) {
       // A receipt of an earlier view may be for a commit that this node has missed.
       held.receipt = undefined;
-      for (const one of held.waiters) one.receipt = undefined;
+      for (const entry of held.waiters) entry.receipt = undefined;
 
-      // The requester turns to the new coordinator itself. The agents of a remote node have only this one.
+      // Drop an update that this node held for another node: its requester sends it to the new coordinator. Keep the
+      // writes of a remote node's agents, because only this node has them.
       const isOwn = held.nodeId === this.#self || (typeof held.nodeId === "string" && held.waiters.length === 0);
       const isHandedOver = !isOwn && coordinator !== undefined && coordinator !== this.#self;
       if (isHandedOver) this.#held.delete(key);
@@ -108,7 +112,7 @@ export class HeldUpdates {
     }
   }
 
-  /** Releases the updates without a receipt whose value the CIB shows. Nobody waits for those. */
+  /** Drops each update that has asked for no receipt, once the CIB shows its value. */
   committed(cib: Element): void {
     if (this.#coordinator === undefined) return;
     for (const [key, { update, nodeId, receipt }] of this.#held) {
@@ -117,13 +121,15 @@ export class HeldUpdates {
     }
   }
 
-  /** A receipt also covers the earlier updates of its attribute. */
+  /**
+   * Answers the requests that a receipt covers: those for its update, and for earlier updates of the same attribute.
+   */
   confirm({ node, name, receipt, refusal }: Receipt): void {
     const held = this.#held.get(keyOf(node, name));
     if (held === undefined) return;
 
-    const covered = new Set(held.waiters.filter((one) => one.receipt !== undefined && one.receipt <= receipt));
-    held.waiters = held.waiters.filter((one) => !covered.has(one));
+    const covered = new Set(held.waiters.filter((entry) => entry.receipt !== undefined && entry.receipt <= receipt));
+    held.waiters = held.waiters.filter((entry) => !covered.has(entry));
     if (held.receipt === receipt) this.#held.delete(keyOf(node, name));
     for (const { waiter } of covered) this.#respond(waiter, refusal);
   }
@@ -133,7 +139,7 @@ export class HeldUpdates {
     if (held.followsAnother || held.waiters.length > 0) {
       this.#lastReceipt += 1;
       held.receipt = this.#lastReceipt;
-      for (const one of held.waiters) one.receipt ??= held.receipt;
+      for (const entry of held.waiters) entry.receipt ??= held.receipt;
     }
     this.#send(this.#coordinator, { type: "attribute", ...held.update, ...given({ receipt: held.receipt }) });
   }

@@ -4,7 +4,7 @@ import { validateValue } from "../../kernel/cib/content.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import type { ServiceRequest } from "../messages.ts";
 
-/** Checked by the node that receives the request. */
+/** Why the request is invalid, if it is. The node that receives the request checks this. */
 export function validateAttributeRequest(request: ServiceRequest): string | undefined {
   if (request.request !== "attribute") return undefined;
   const { node, name, value } = request;

@@ -15,9 +15,9 @@ import { endpointInUse } from "./endpoint.ts";
 import type { RemoteReport } from "./messages.ts";
 import { failedStartAttribute, issuedEpoch, remoteState, remoteStates, SILENCE, unreachedBy } from "./node-state.ts";
 
-/** Between two dials, and the time that each gets. */
+/** The interval between two dials, and the timeout of each. */
 const DIAL_INTERVAL_MS = 2000;
-/** Between the dials for a silent node, whose fence an answer would prevent. */
+/** The shorter interval for a silent node, because an answer would prevent its fence. */
 const SEARCH_INTERVAL_MS = 500;
 /** The changes of the CIB within this time are examined together. */
 const CHANGE_DELAY_MS = 100;
@@ -37,7 +37,7 @@ export class AbsentNodes {
   readonly #deps: AbsentNodesDeps;
   /** `report` is sent if the daemon answers. */
   readonly #dials = new Map<LinkId, { readonly report: RemoteReport; readonly untilMs: number }>();
-  /** By node. */
+  /** When to dial each node next. */
   readonly #dialAtMs = new Map<string, number>();
   #cib: Element | undefined;
   #nextMs: number | undefined;
@@ -115,10 +115,11 @@ export class AbsentNodes {
     const { self } = this.#deps;
     const state = remoteState(cib, name);
     if (isLost(state) || unreachedBy(state).includes(self) || keptAddress(cib, name) !== undefined) return true;
-    // One that still counts as connected may have lost its owner while it was leaving.
+    // A node that is shutting down may still count as connected, although it has lost its owner meanwhile.
     if (transientAttribute(cib, name, "shutdown") !== undefined) return true;
 
-    // A guest's failed start is recovered by a restart of its host instead, unless it is due to the key.
+    // Dial a node whose connection has failed to start on this member. For a guest, do so only if the key was the
+    // cause: any other failure is recovered by a restart of the guest's host.
     const hasFailed = transientAttribute(cib, `${self}`, failedStartAttribute(name)) !== undefined;
     return hasFailed && (kind === "remote" || hasKeyFailure(nodeState(cib, `${self}`), name));
   }

@@ -1,5 +1,5 @@
-// The connections that this member owns. It is the agent `ocf:pacemaker:remote`: a start opens a session, a monitor
-// reads its state, and a stop closes it.
+// The connections to remote nodes that this member owns. To the member's executor, this class is the resource agent
+// `ocf:pacemaker:remote`: a start opens a session (session.ts), a monitor reads its state, and a stop closes it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -30,7 +30,7 @@ const exit = (code: number, reason = ""): AgentOutcome => ({ outcome: "exit", co
 interface Start {
   readonly callId: number;
   readonly untilMs: number;
-  /** Every dial since has failed for the key. */
+  /** The time since which every dial has failed because of a missing or wrong key. */
   keylessSinceMs?: number | undefined;
 }
 
@@ -127,7 +127,9 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     this.#absent.wake(nowMs);
   }
 
-  /** The only way to run a session, because that moves its deadline, or even ends it. */
+  /**
+   * Runs a session, and updates its deadline. Always use this: any action may move the deadline, or end the session.
+   */
   #run(remote: string, act?: (session: RemoteSession) => void): void {
     this.#sessions.get(remote)?.at(this.#nowMs, act);
     this.#deadlines.set(remote, this.#sessions.get(remote)?.deadlineMs);
@@ -152,6 +154,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     if (remote !== undefined) this.#judgeKey(remote, input);
   }
 
+  /** Fails a start whose dials have lacked the right key for `KEY_GRACE_MS`. */
   #judgeKey(remote: string, input: LinkInput): void {
     const start = this.#starts.get(remote);
     if (start === undefined) return;
@@ -163,7 +166,8 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
 
   /** Ends the session, and fails its start if that is in progress. */
   #abandon(remote: string): void {
-    // A replica gets its key only when its container starts, which is the recovery from an ordinary failure.
+    // A bundle's replica gets its key when its container starts. So report an ordinary failure, whose recovery restarts
+    // the container.
     const isReplica = remoteNodes(this.#cib).get(remote)?.kind === "bundle";
     const lacksKey = this.#starts.get(remote)?.keylessSinceMs !== undefined && !isReplica;
     const reason = `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`;
@@ -172,7 +176,10 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     else this.#close(remote, reason);
   }
 
-  /** A container that dies closes its link at once. Its monitor can tell that long before the silence counts. */
+  /**
+   * Requests a monitor of a guest's host after the guest's link has closed. A container that dies closes its link at
+   * once, so its monitor finds the failure long before the detection time has passed.
+   */
   #recheckHost(remote: string): void {
     const resource = remoteNodes(this.#cib).get(remote)?.host;
     if (resource !== undefined) this.#emit({ type: "recheck", resource, afterMs: 0, isEvent: true });
@@ -225,6 +232,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         if (session !== undefined) session.isHandingOver = true;
         return exit(OCF.ok);
       case "stop":
+        // True: tell the daemon that no other owner follows.
         session?.close(true);
         this.#forget(remote);
         return exit(OCF.ok);
@@ -276,7 +284,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     return new RemoteSession({ remote, epoch }, detectionMs, deps, this.#nowMs);
   }
 
-  /** `reason` and `code` are those of a start in progress. */
+  /** Closes the session. If its start is in progress, the start fails with `reason` and `code`. */
   #close(remote: string, reason: string, code: number = OCF.genericError): void {
     this.#sessions.get(remote)?.close(false);
     this.#forget(remote);
@@ -302,7 +310,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     this.#effects.push(effect);
   }
 
-  /** Also for the lease links of this member. */
+  /** Numbers all links of this member, including those for the watchdog leases of remote nodes. */
   nextLinkId(): LinkId {
     this.#lastLinkId += 1;
     return this.#lastLinkId;

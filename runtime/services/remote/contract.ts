@@ -21,7 +21,10 @@ export type LinkId = number;
 
 export type OwnerMessage = Infer<(typeof ownerMessageSchemas)[number]>;
 
-/** Proves that the daemon has received all before it. No call has this id, so every release answers it at once. */
+/**
+ * A message whose answer proves that the daemon has received all earlier messages. It aborts a call that does not
+ * exist, which daemons of every release answer at once.
+ */
 export const ECHO = { type: "abort", id: 0, why: "" } as const satisfies OwnerMessage;
 
 export type RemoteAttribute = Omit<Extract<DaemonMessage, { type: "attribute" }>, "type">;
@@ -54,12 +57,15 @@ export type LinkEffect =
 export type LinkInput =
   | { readonly type: "link-opened"; readonly link: LinkId }
   | { readonly type: "link-message"; readonly link: LinkId; readonly message: DaemonMessage }
-  /** `reason` is a clause for the operator, such as "connection refused". `lacksKey`: none, or not the daemon's. */
+  /**
+   * `reason` is a clause for the operator, such as "connection refused". `lacksKey`: the member has no key for the
+   * node, or not the one that the daemon has.
+   */
   | { readonly type: "link-closed"; readonly link: LinkId; readonly reason: string; readonly lacksKey?: true };
 
 // --- the daemon's end ---
 
-/** The owner that the daemon obeys. It outlasts the process. */
+/** The owner that the daemon obeys. It is saved, and so outlasts the daemon's process. */
 export interface Ownership {
   readonly epoch: number;
   readonly owner: string;
@@ -81,7 +87,9 @@ export type DaemonInput =
   /** Only from a peer that has proved that it has the node's key. The host numbers the links. */
   | { readonly type: "link-message"; readonly link: LinkId; readonly message: OwnerMessage }
   | { readonly type: "link-closed"; readonly link: LinkId }
-  /** `problem`: it could not be saved. The daemon goes on, because a full disk must not prevent a stop. */
+  /**
+   * `problem`: why the ownership could not be saved. The daemon goes on, because a full disk must not prevent a stop.
+   */
   | { readonly type: "ownership-saved"; readonly epoch: number; readonly problem?: string }
   | { readonly type: "watchdog-device"; readonly device: WatchdogDevice }
   | PluginOutcome<"resource-agent">
@@ -100,11 +108,11 @@ export type DaemonEffect =
   | { readonly type: "link-close"; readonly link: LinkId }
   /** Only this link may supply the view of the cluster, and gets the daemon's requests. */
   | { readonly type: "owner-link"; readonly link: LinkId | undefined }
-  /** Durably. `ownership-saved` follows. */
+  /** Writes the ownership to disk. `ownership-saved` follows. */
   | { readonly type: "save-ownership"; readonly ownership: Ownership }
   | WatchdogDeviceEffect
   | PluginCall<"resource-agent">
   | PluginAbort<"resource-agent">
   | ({ readonly type: "log"; readonly severity: "info" | "warning" | "error"; readonly text: string } & EventCoding)
-  /** After the messages before it have been sent. Services are left as they are. */
+  /** Exits once the earlier messages have been sent. Services are left as they are. */
   | { readonly type: "exit"; readonly code: number; readonly text: string };

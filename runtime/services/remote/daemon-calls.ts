@@ -1,5 +1,5 @@
-// The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the
-// next owner replays its operation.
+// Runs the agent calls that a remote node's daemon gets from its owner (the member that holds the connection). Each
+// call runs only once, even if the owner repeats it after a broken link, or the next owner replays its operation.
 
 import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, TAKES_UNKNOWN } from "../calls.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
@@ -7,7 +7,10 @@ import { isUnknownAnswer } from "../executor/unknown-states.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
-/** An owner also sends a pong unasked, when its timeout changes. So one pong does not prove what it has received. */
+/**
+ * How many further pongs must arrive before an outcome counts as received. One is not enough, because an owner also
+ * sends a pong unasked when its timeout changes.
+ */
 const SPARE_PONGS = 8;
 
 export interface DaemonCallsDeps {
@@ -18,7 +21,7 @@ export interface DaemonCallsDeps {
 }
 
 interface Call {
-  /** With the daemon's own id, because those of two owners may be equal. */
+  /** The call under an id of the daemon, because two owners may use the same id. */
   readonly call: AgentCall;
   readonly operation: Operation | undefined;
   readonly needsLease: boolean;
@@ -34,9 +37,12 @@ export class DaemonCalls {
   readonly #deps: DaemonCallsDeps;
   /** By the daemon's id. */
   readonly #running = new Map<number, Call>();
-  /** They wait for a call of the same resource that no owner waits for: a former owner's, or an aborted one. */
+  /** Calls that wait until an abandoned call of the same resource has ended: a former owner's, or an aborted one. */
   #waiting: Call[] = [];
-  /** By resource. An executor has one call at a time for each, so only the last can be repeated. */
+  /**
+   * The last finished call of each resource. An executor makes one call at a time for each, so it repeats no earlier
+   * one.
+   */
   readonly #ended = new Map<string, Call>();
   /** By resource: the last call that changed its state, until the result of its operation is committed. */
   readonly #unsettled = new Map<string, Call>();
@@ -61,7 +67,8 @@ export class DaemonCalls {
   }
 
   /**
-   * What changes a resource's state runs to its end, because an abort would leave the service half started or stopped.
+   * Abandons the former owner's calls. Only monitors are aborted: other calls run to their end, because an abort would
+   * leave the service half started or stopped.
    */
   ownerChanged(): void {
     this.#waiting = [];
@@ -91,7 +98,7 @@ export class DaemonCalls {
     this.#startWaiting();
   }
 
-  /** Returns false unless the call has ended before. */
+  /** Sends the outcome again if this call has already ended. Returns false if it has not. */
   repeatOutcome({ id, resource }: AgentCall): boolean {
     const ended = this.#ended.get(resource.id);
     if (ended?.ownerId !== id || ended.outcome === undefined) return false;
@@ -130,7 +137,10 @@ export class DaemonCalls {
     if (this.#unsettled.get(resource)?.operation?.transitionKey === transitionKey) this.#unsettled.delete(resource);
   }
 
-  /** The pings of the last link get no answer. The owner repeats its open calls before its first pong. */
+  /**
+   * Counts all pings of the previous link as answered, because their pongs will never come. That is safe: the owner
+   * repeats its open calls before its first pong.
+   */
   attached(): void {
     this.#answeredPings = this.#pings;
   }
@@ -143,7 +153,8 @@ export class DaemonCalls {
   pongReceived(): void {
     this.#answeredPings = Math.min(this.#pings, this.#answeredPings + 1);
 
-    // An owner without quorum repeats an activation only later. The resource's next call replaces it.
+    // Keep the outcome of a start or promotion until the resource's next call: an owner without quorum repeats such a
+    // call only later.
     for (const [resource, { call, pingsBefore = 0 }] of this.#ended)
       if (pingsBefore + SPARE_PONGS < this.#answeredPings && !ACTIVATIONS.has(call.verb)) this.#ended.delete(resource);
   }
@@ -174,6 +185,7 @@ export class DaemonCalls {
 
     ended.pingsBefore = this.#pings;
     this.#ended.set(ended.call.resource.id, ended);
+    // An owner of 0.3.0 does not accept a monitor's answer "state unknown", so it gets a plain unknown outcome.
     const isTooNew = isUnknownAnswer(outcome) && !(TAKES_UNKNOWN in ended.call.meta);
     const sent = isTooNew ? ({ outcome: "unknown", reason: outcome.reason } as const) : outcome;
     this.#deps.send({ type: "outcome", id: ended.ownerId, outcome: sent });

@@ -1,4 +1,7 @@
-// The daemon's end of the watchdog lease. When the lease ends, the machine is reset unless nothing runs on it.
+// The daemon's end of a remote node's watchdog lease: a permission to run services for a limited time, which members
+// renew. When the lease ends, the watchdog resets the machine, unless nothing runs on it.
+//
+// The promise is the cluster's record that the node resets itself in this way. See docs/internals/remote-nodes.md.
 
 import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
@@ -8,9 +11,12 @@ import { LEASE_REQUEST_INTERVAL_MS, type LeaseOrder } from "./lease-contract.ts"
 
 const REQUESTS_PER_LEASE = 8;
 const FEEDS_PER_TIMEOUT = 6;
-/** Not at once, because two members may disagree about the length for a while. */
+/**
+ * The delay before a lease of a new length is reported. It is not 0, because two members may disagree about the length
+ * for a while.
+ */
 const CONFIRMATION_DELAY_MS = 50;
-/** The driver may have been loaded since. */
+/** The interval between attempts to arm an unusable watchdog, whose driver may have been loaded since. */
 const ARM_RETRY_MS = 60_000;
 
 export interface DaemonLeaseDeps {
@@ -25,7 +31,9 @@ export class DaemonLease {
   #orderedTimeoutMs = 0;
   #device: WatchdogDevice | undefined;
   #lease: { readonly lengthMs: number; readonly untilMs: number } | undefined;
-  /** The coordinator may have relied on an earlier lease without the owner knowing yet. */
+  /**
+   * The daemon has held a lease. The coordinator may then have recorded a promise of which the owner does not know yet.
+   */
   #hasHeldLease = false;
   #isLeaving = false;
   #isResetting = false;
@@ -42,18 +50,23 @@ export class DaemonLease {
     return earliest(this.#links.size > 0 ? this.#requestAtMs : undefined, this.#deviceAtMs, this.#lease?.untilMs);
   }
 
-  /** An exit now would end in a reset. */
+  /** True if an exit of the daemon would lead to a reset of the machine. */
   get isReliedOn(): boolean {
     return this.#isResetting || (this.#lease !== undefined && this.#deps.isBusy());
   }
 
-  /** `needsLease`: the owner knows of a promise. */
+  /**
+   * Whether a start or promotion may run. That takes a lease if the cluster may have a promise. `needsLease`: the owner
+   * knows of a promise.
+   */
   allowsActivation(needsLease: boolean): boolean {
     return !this.#isResetting && (this.#lease !== undefined || !(needsLease || this.#hasHeldLease));
   }
 
   /**
-   * A new epoch, like an order of the coordinator, comes after the commit of any promise that this lease has led to.
+   * Forgets that the daemon has held a lease, if that has ended. Call it for a new epoch or an order of the
+   * coordinator. Both come after the commit of any promise that the lease has led to, so the owner knows of that
+   * promise.
    */
   forgetEndedLease(): void {
     this.#hasHeldLease = this.#lease !== undefined;
@@ -107,7 +120,7 @@ export class DaemonLease {
       this.#deps.emit({ type: "log", severity: "warning", code: "watchdog-unusable", text: device.problem });
   }
 
-  /** Call before each input, so that none is handled under a lease that has ended. */
+  /** Acts on an expired lease. Call it before each input, so that no input is handled under a lease that has ended. */
   expire(nowMs: number): void {
     if (this.#isResetting || this.#lease === undefined || this.#lease.untilMs > nowMs) return;
 
@@ -155,7 +168,7 @@ export class DaemonLease {
     const before = this.#lease;
     if (before?.lengthMs === lengthMs && before.untilMs >= untilMs) return;
 
-    // The coordinator waits for a lease of this length before it promises it.
+    // Report a new length soon: the coordinator records the promise only once the daemon holds such a lease.
     if (before?.lengthMs !== lengthMs) this.#requestAtMs = Math.min(this.#requestAtMs, nowMs + CONFIRMATION_DELAY_MS);
     this.#lease = { lengthMs, untilMs };
     this.#hasHeldLease = true;
@@ -177,7 +190,7 @@ export class DaemonLease {
     for (const link of this.#links) this.#deps.emit({ type: "link-send", link, message });
   }
 
-  /** Irrevocable. */
+  /** Stops feeding the watchdog for good, so that it resets the machine. */
   #reset(why: string): void {
     this.#isResetting = true;
     const text = `${why}, so the watchdog resets this machine.`;

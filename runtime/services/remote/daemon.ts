@@ -1,5 +1,6 @@
-// The daemon of a remote node: obeys the owner with the highest epoch, and reports to it. It decides nothing about
-// resources.
+// The state machine of a remote node's daemon. It runs the calls of its owner (the member that holds the connection),
+// and decides nothing about resources itself. Each ownership has a number, the epoch, and the daemon obeys only the
+// owner with the highest epoch. See docs/internals/remote-nodes.md.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -19,7 +20,7 @@ import { DaemonCalls } from "./daemon-calls.ts";
 import { DaemonLease } from "./daemon-lease.ts";
 import { isLeaseOrder, type LeaseOrder } from "./lease-contract.ts";
 
-/** How long a stopping daemon waits for an owner. That covers the fence of the previous one. */
+/** How long a stopping daemon waits for an owner. That is long enough to fence the previous owner. */
 export const OWNER_WAIT_MS = 60_000;
 const MAX_ATTRIBUTES = 4096;
 
@@ -31,7 +32,10 @@ interface OwnerLink {
   isAttached: boolean;
   pingIntervalMs: number;
   pingedMs: number;
-  /** An announcement that the link has lost would make the restart look like a crash. */
+  /**
+   * Whether the owner has confirmed the daemon's restart. The daemon waits for that, because a lost announcement would
+   * make the restart look like a crash.
+   */
   restart?: "announced" | "confirmed";
 }
 
@@ -39,7 +43,9 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
   readonly #config: DaemonConfig;
   readonly #calls: DaemonCalls;
   readonly #lease: DaemonLease;
-  /** Sent again at each attach, because the last link may have lost them. */
+  /**
+   * The attributes that agents have set. They are sent again at each attach, because the last link may have lost them.
+   */
   readonly #attributes = new Map<string, RemoteAttribute>();
   #ownership: Ownership | undefined;
   #savedEpoch: number | undefined;
@@ -116,7 +122,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
         this.#setAttribute(input);
         break;
       case "attribute-changed":
-        // The next attach would undo the write of a peer or an operator.
+        // Forget the agent's value. Sending it at the next attach would undo the write of a peer or an operator.
         if (this.#attributes.get(input.name)?.value !== input.value) this.#attributes.delete(input.name);
         break;
       case "recheck":
@@ -183,12 +189,13 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
   #obey(message: Exclude<OwnerMessage, Attach | LeaseOrder>, link: OwnerLink): void {
     switch (message.type) {
       case "call":
-        // The owner repeats it to the next incarnation.
+        // A restarting daemon begins no call. The owner repeats the call to the next incarnation.
         if (this.#shutdown?.keepsServices === true) this.#calls.repeatOutcome(message.call);
         else this.#calls.begin(message);
         break;
       case "abort":
-        // Without its echo, the owner does not count the time of the calls that wait for the next incarnation.
+        // A restarting daemon does not answer an echo. That stops the owner's clock for the calls that wait for the
+        // next incarnation (remote-executor.ts).
         if (message.id === ECHO.id && this.#shutdown?.keepsServices === true) break;
         this.#calls.abort(message.id, message.why);
         break;
@@ -232,7 +239,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     link.pingedMs = nowMs;
     this.#send({ type: "ping" });
     this.#calls.pingSent();
-    // The coordinator forgets the request if it records an attach after it.
+    // Repeat the request to leave with each ping: the coordinator forgets it if it records an attach afterwards.
     if (this.#shutdown?.keepsServices === false) this.#send({ type: "leaving" });
   }
 
@@ -247,9 +254,12 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
       this.#exit(1, `No member has connected within ${OWNER_WAIT_MS} ms, so services are left running.`);
       return;
     }
+
+    // Wait until no call runs, and an exit would not make the watchdog reset the machine.
     if ((shutdown.keepsServices || !this.#isExpected) && this.#lease.isReliedOn) this.#lease.leave();
     if (!this.#calls.isIdle || this.#lease.isReliedOn) return;
 
+    // A stop waits until no owner counts on this daemon. A restart waits for the owner's confirmation.
     if (link === undefined || !shutdown.keepsServices) {
       if (!this.#isExpected) this.#exit(0, "The daemon exits.");
     } else if (link.restart === "confirmed") this.#exit(0, "The daemon exits, and its services keep running.");

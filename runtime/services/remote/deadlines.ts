@@ -1,5 +1,5 @@
-// The deadlines of many sessions. The first is read after every input of the node, so it must not take a scan of them
-// all.
+// A priority queue of the deadlines of remote sessions. The earliest deadline is read after every input of the node, so
+// finding it must not take a scan.
 
 interface Entry {
   readonly key: string;

@@ -1,5 +1,5 @@
-// Keeps a remote node configured while it may run services. After a restart of all members, only the configuration
-// would tell of it.
+// Refuses to delete a remote node that may still run services. After a restart of all members, only the configuration
+// would show that the node exists.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isSeen, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -17,7 +17,8 @@ export function refusedDeletion(previous: Element, next: Element): string | unde
   const after = remoteNodes(next);
   const keys = remoteKeyRecords(previous);
   const deleted = [...before.values()].filter(({ name }) => !after.has(name) && keys.has(name));
-  // A guest's services end with its machine, which is stopped as an orphan.
+  // A guest may be deleted together with its host: the host is then stopped as an orphan, which ends the guest's
+  // services.
   const left = deleted.filter(({ host }) => host === undefined || resourcePlaces(next).has(host));
   return left.map((node) => obstacleOf(previous, node)).find((text) => text !== undefined);
 }

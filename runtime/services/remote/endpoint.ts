@@ -18,12 +18,18 @@ export function endpointOf(node: string, parameters: Readonly<Record<string, str
   return { node, server: parameters["server"] || parameters["addr"] || node, port };
 }
 
-/** A changed address takes effect once the daemon has answered there, so that a typo cuts no node off. */
+/**
+ * The address to dial. A changed address takes effect only once the daemon has answered there, so that a typo cuts no
+ * node off.
+ */
 export function endpointInUse(configured: RemoteEndpoint, cib: Element): RemoteEndpoint {
   return { ...configured, ...keptAddress(cib, configured.node) };
 }
 
-/** A replica without an address of its own is reached at the node of its container, whose name need not resolve. */
+/**
+ * Replaces a node's name by its address, for a bundle's replica that has no address of its own. Such a replica is
+ * reached at the node of its container, and that node's name need not resolve.
+ */
 export function reachableEndpoint(endpoint: RemoteEndpoint, cib: Element, members: readonly Member[]): RemoteEndpoint {
   const nodes = remoteNodes(cib);
   const replica = nodes.get(endpoint.node);

@@ -1,8 +1,8 @@
-// Records that a remote node runs nothing when it gets its first key. Otherwise it would count as unseen, and be fenced
-// if its connection cannot start.
+// Records that a remote node runs nothing when it gets its first key. Otherwise nothing would be known of the node, and
+// it would be fenced if its connection cannot start.
 //
-// One change stores the key, spends the token and enables the connection, and only after the inviting member has
-// reached the daemon.
+// A single change stores the key, spends the invitation's token and enables the connection. That change is made only
+// after the inviting member has reached the daemon.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -12,7 +12,10 @@ import { INCARNATION } from "../../model/status/nodes.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { ISSUED_EPOCH, issuedEpoch, remoteState, stateEdit } from "./node-state.ts";
 
-/** Completes the change that stores a key. Not for a restored record, whose node may run anything. */
+/**
+ * Marks as down each remote node that gets its first key in this change. Do not use it for a key record that a restore
+ * brings back, because that node may run anything.
+ */
 export function withUnusedNodes(previous: Element, next: Element): Element {
   const edits = [...remoteKeyRecords(next).keys()]
     .filter((name) => !remoteKeyRecords(previous).has(name) && remoteNodes(next).get(name)?.kind === "remote")

@@ -4,7 +4,7 @@
 import type { Infer } from "../wire/fields.ts";
 import type { leaseOrderSchemas, leaseRequestSchema } from "../wire/link.ts";
 
-/** The daemon asks this often, or more often under a short lease. */
+/** The longest interval between the daemon's requests for a lease. Under a short lease, it asks more often. */
 export const LEASE_REQUEST_INTERVAL_MS = 1_000;
 
 export type LeaseOrder = Infer<(typeof leaseOrderSchemas)[number]>;
@@ -12,7 +12,7 @@ export type LeaseOrder = Infer<(typeof leaseOrderSchemas)[number]>;
 export interface LeaseRequest extends Infer<typeof leaseRequestSchema> {}
 
 export type WatchdogDeviceEffect =
-  /** Also if it is armed. `watchdog-device` follows. */
+  /** Arms the watchdog, even if it is armed already. `watchdog-device` follows. */
   | { readonly type: "arm-watchdog"; readonly timeoutMs: number }
   | { readonly type: "feed-watchdog" }
   | { readonly type: "disarm-watchdog" };

@@ -1,4 +1,5 @@
-// The owner's link to one daemon: dials, attaches, and dials again whenever the link breaks or falls silent.
+// The link from a member to the daemon of a remote node that it owns. It dials (connects), attaches (claims the
+// ownership), and dials again whenever the link breaks or falls silent.
 
 import type { DaemonMessage, LinkEffect, LinkId, LinkInput, OwnerMessage, RemoteEndpoint } from "./contract.ts";
 
@@ -60,7 +61,10 @@ export class Link {
     return this.#timeoutMs;
   }
 
-  /** A silent link is replaced halfway, because a firewall may have dropped only its state. */
+  /**
+   * When to dial next. A silent link is replaced after half of the timeout, because a firewall may have dropped the
+   * state of just this connection.
+   */
   get deadlineMs(): number | undefined {
     return this.#isAttached ? this.#heardMs + this.#timeoutMs / 2 : this.#dialAtMs;
   }
@@ -68,7 +72,7 @@ export class Link {
   setTimeoutMs(timeoutMs: number, nowMs: number): void {
     if (timeoutMs === this.#timeoutMs) return;
 
-    // The daemon has not been asked for pings that often yet.
+    // Count the silence from now, because the daemon does not know the new ping interval yet.
     if (this.#isAttached) this.#heardMs = nowMs;
     this.#timeoutMs = timeoutMs;
     this.send({ type: "pong", pingIntervalMs: this.#pingIntervalMs });
@@ -117,6 +121,7 @@ export class Link {
 
     const { message } = input;
     if (message.type === "superseded") return message;
+    // Ignore a second `attached`, and any other message before the first.
     if ((message.type === "attached") === this.#isAttached) return undefined;
 
     this.#heardMs = nowMs;

@@ -3,13 +3,13 @@
 import type { Infer } from "../wire/fields.ts";
 import type { leaseMessageSchemas, remoteOrderSchema, remoteReportSchemas, sessionSchema } from "../wire/members.ts";
 
-/** The meta attribute that gives the start or arrival of a connection its epoch. */
+/** The meta attribute with the epoch (the number of an ownership), on the start or migrate_from of a connection. */
 export const EPOCH_META = "systole_epoch";
 
-/** The meta attribute that gives it the detection time, before any monitor does. */
+/** The meta attribute with the detection time, on the same operations. Later, the monitor's timeout sets that time. */
 export const DETECTION_META = "systole_detection_ms";
 
-/** For a connection without a monitor. */
+/** The detection time of a connection without a monitor. */
 export const DEFAULT_DETECTION_MS = 30_000;
 
 /** The ids of a new owner's results start above this. The history that it inherits is renumbered to stay below. */
@@ -20,10 +20,12 @@ export interface Session extends Infer<typeof sessionSchema> {}
 
 export type RemoteOrder = Infer<typeof remoteOrderSchema>;
 
-/** Repeated in each view, like results. */
+/** A member's report about a remote node to the coordinator. It is repeated in each view, like operation results. */
 export type RemoteReport = Infer<(typeof remoteReportSchemas)[number]>;
 
-/** Between the member that fences a remote node by its watchdog, and each member of its view. */
+/**
+ * Stops the renewal of a remote node's watchdog lease. The fencing member exchanges these with each member of its view.
+ */
 export type LeaseMessage = Infer<(typeof leaseMessageSchemas)[number]>;
 
 type Agent = { readonly [Part in "class" | "provider" | "type"]?: string | undefined };

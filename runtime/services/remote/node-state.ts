@@ -9,7 +9,7 @@ import { ISSUED_EPOCH, OWNER } from "../../model/status/nodes.ts";
 
 export { ISSUED_EPOCH, OWNER };
 
-/** "COUNTED ALLOWED" in milliseconds, while all members are to search for a silent node. */
+/** Set while all members are to dial a silent node: the silence so far and the silence allowed, in milliseconds. */
 export const SILENCE = "systole-silence";
 
 /** The ids of the members that did not reach the node when another did. */
@@ -61,20 +61,17 @@ export function isConnected(state: Element | undefined): boolean {
   return state?.attributes["in_ccm"] === "true";
 }
 
-/** False for a state that no coordinator has written, such as Pacemaker's. */
+/** True if a coordinator has recorded an epoch in this state. A state from Pacemaker has none. */
 export function hasSessionRecord(state: Element | undefined): boolean {
   return state?.attributes[ISSUED_EPOCH] !== undefined;
 }
 
-/** It has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
+/** True if the state has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
 export function isUnseen({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
 }
 
-/**
- * No daemon has been attached since the node was known to be empty: by its first key, a clean stop or a fence. So it
- * runs nothing.
- */
+/** True if the node runs nothing: no member has attached to it since its first key, a clean stop or a fence. */
 export function isUnused(state: Element): boolean {
   return !isUnseen(state) && state.attributes["expected"] === "down";
 }

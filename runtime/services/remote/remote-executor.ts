@@ -1,7 +1,9 @@
-// The executor of a remote node: an ordinary one, on a clock that stops while its calls wait for the link.
+// The executor that a member runs for a remote node. It is an ordinary executor, but its clock stops while the link is
+// broken, so that a broken link makes no operation time out.
 //
-// While a call is open, each round trip to the daemon lets the clock run a little further. A ping would not do: TCP
-// backs off separately in each direction, so pings may arrive long before the call does.
+// While a call is open, the member sends echoes (`ECHO`), and each answer gives the clock a little more time to run:
+// the credit. The daemon's pings would not do. TCP backs off separately in each direction, so pings may reach the
+// member long before its call reaches the daemon.
 
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
@@ -9,9 +11,9 @@ import { Executor, type ExecutorConfig, type ExecutorEffect, type ExecutorInput 
 import type { Operation } from "../operation.ts";
 import { type Attached, ECHO, type OwnerMessage } from "./contract.ts";
 
-/** How far the clock runs after a round trip, by the timeout of a call. A break costs the call no more than this. */
+/** How far the clock runs after an echo, as a share of a call's timeout. A break costs the call no more than this. */
 const CREDIT = { share: 0.02, minMs: 50, maxMs: 1000 } as const;
-/** A call that has waited for this share of its timeout may have timed out for that reason. */
+/** If the clock has stopped for this share of a call's timeout, the link may be the reason why the call timed out. */
 const DELAYED_SHARE = 0.25;
 
 export interface RemoteExecutorDeps {
@@ -21,7 +23,7 @@ export interface RemoteExecutorDeps {
   longestBreakMs(): number;
 }
 
-/** `attached`: after the open calls have been sent over the new link. */
+/** Pass `attached` only after the open calls have been sent over the new link. */
 export type RemoteExecutorInput = ExecutorInput | Attached;
 
 export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffect> {
@@ -37,7 +39,7 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
   #epochOffsetMs = 0;
   #stopsAtMs = Number.POSITIVE_INFINITY;
   #echoAtMs: number | undefined;
-  /** Set while an echo is unanswered. Then the clock runs again, so that every call is bounded. */
+  /** Set while an echo is unanswered: the time at which the clock runs again anyway, so that every call ends. */
   #givesUpAtMs: number | undefined;
 
   constructor(config: ExecutorConfig, deps: RemoteExecutorDeps) {
@@ -92,7 +94,8 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
   #translate(input: RemoteExecutorInput): ExecutorInput[] {
     if (input.type === "attached") {
       this.#renew();
-      // The events of watches may be lost, and only a call makes a new daemon watch.
+      // Monitor every service now: an agent's watch may have fired during the break, and a restarted daemon sets up its
+      // watches only in a call.
       return input.recorded.map(({ id }) => ({ type: "recheck", resource: id, afterMs: 0, isEvent: true }));
     }
     if (input.type !== "plugin-outcome" || input.kind !== "resource-agent") return [input];
@@ -103,7 +106,10 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
     return [{ ...input, outcome }];
   }
 
-  /** A daemon of an earlier release counts an agent's wait for the cluster. These two verbs are safe to repeat. */
+  /**
+   * Makes the executor retry a monitor or stop that has timed out during a long break; both are safe to repeat. Kept
+   * for daemons of earlier releases, whose timeouts also run while an agent waits for the cluster.
+   */
   #excuseTimeout(id: number, outcome: AgentOutcome): AgentOutcome {
     const open = this.#calls.get(id);
     if (open === undefined || outcome.outcome !== "timeout") return outcome;
@@ -128,14 +134,20 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
     for (const { call } of this.#calls.values()) this.#limitCredit(call);
   }
 
-  /** The echo leaves halfway, so that the clock does not stop on a working link. */
+  /**
+   * Limits the credit to what this call allows. The echo is sent after half of it, so a working link never stops the
+   * clock.
+   */
   #limitCredit({ timeoutMs }: AgentCall): void {
     const creditMs = Math.min(Math.max(timeoutMs * CREDIT.share, CREDIT.minMs), CREDIT.maxMs);
     this.#stopsAtMs = Math.min(this.#stopsAtMs, this.#nowMs + creditMs);
     this.#echoAtMs = earliest(this.#echoAtMs, this.#nowMs + creditMs / 2);
   }
 
-  /** A restarting daemon first finishes its calls. Twice the break covers the backoff of TCP. */
+  /**
+   * Sends an echo. The wait for its answer covers the longest call, which a restarting daemon finishes first, and twice
+   * the longest break, for the backoff of TCP.
+   */
   #sendEcho(): void {
     const longestCallMs = Math.max(0, ...[...this.#calls.values()].map(({ call }) => call.timeoutMs));
     this.#givesUpAtMs = this.#nowMs + longestCallMs + 2 * this.#deps.longestBreakMs();

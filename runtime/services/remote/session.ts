@@ -26,11 +26,14 @@ import { remoteState } from "./node-state.ts";
 import { RemoteExecutor, type RemoteExecutorInput } from "./remote-executor.ts";
 import { Silence } from "./silence.ts";
 
-/** A shorter silence is not worth a search by all members. */
+/** The longest silence that is not reported. A report makes all members dial the node. */
 const MAX_UNREPORTED_MS = 1500;
-/** For the last dial before a loss. It adds to each failover, and is enough for a handshake in a local network. */
+/**
+ * The timeout of the last dial before a loss. It adds to each failover, and is enough for a handshake in a local
+ * network.
+ */
 const LAST_DIAL_MS = 150;
-/** For a daemon that has announced its restart. */
+/** The silence that is allowed to a daemon that has announced its restart. */
 const RESTART_TIMEOUT_MS = 30_000;
 
 export interface SessionDeps extends Pick<LinkDeps, "register" | "endpoint"> {
@@ -47,12 +50,12 @@ interface OpenCall {
   /** What to send after a reconnection. */
   message: Extract<OwnerMessage, { type: "call" | "abort" }>;
   isSent: boolean;
-  /** It waits for a primary view. */
+  /** A start or promotion that is not sent until this member is in a primary view. */
   isHeld?: boolean;
 }
 
 export class RemoteSession {
-  /** Cached, because it is read after every step of the node. */
+  /** When `at` is next due. Cached, because it is read after every step of the node. */
   deadlineMs: number | undefined;
   /** The connection is migrating, so another member is about to take over. */
   isHandingOver = false;
@@ -65,7 +68,8 @@ export class RemoteSession {
   readonly #unsettled = new Map<number, Operation>();
   #daemon: Attached | undefined;
   /**
-   * Of the member that has taken over in a migration. That one reports it, so that the node never seems disconnected.
+   * The epoch of the member that has taken over in a migration. That member reports the takeover, so that the node
+   * never seems disconnected.
    */
   #successorEpoch: number | undefined;
   #isRestarting = false;
@@ -134,7 +138,10 @@ export class RemoteSession {
     this.deadlineMs = earliest(this.#silenceDueMs, this.#link.deadlineMs, this.#executor.deadlineMs());
   }
 
-  /** A migration ends the monitors, so one that runs means that the connection stays here. */
+  /**
+   * Notes a monitor of the connection. A recurring monitor's timeout becomes the detection time. A migration ends the
+   * monitors, so any monitor also shows that the connection stays here.
+   */
   monitored({ intervalMs, timeoutMs }: AgentCall): void {
     this.isHandingOver = false;
     if (intervalMs > 0) this.#link.setTimeoutMs(Math.round(timeoutMs), this.#nowMs);
@@ -154,7 +161,10 @@ export class RemoteSession {
     this.#step(order);
   }
 
-  /** The order may have crossed the end of the silence. */
+  /**
+   * Makes a last dial, after which the node counts as lost. Does nothing if the daemon has answered since the
+   * coordinator gave this order.
+   */
   giveUp(): void {
     if (!this.#silence.isReported || this.#silence.givesUpAtMs !== undefined) return;
 
@@ -168,7 +178,10 @@ export class RemoteSession {
       this.#link.hurry(this.#nowMs, link);
   }
 
-  /** For a new view. The report of a successor may have been lost with it. */
+  /**
+   * Repeats the session's reports in a new view. That includes a takeover, whose report by the successor may have been
+   * lost with the old view.
+   */
   report(): void {
     const laterEpoch = this.#successorEpoch;
     this.isHandingOver = false;
@@ -278,7 +291,8 @@ export class RemoteSession {
   }
 
   /**
-   * The daemon answers their calls from its memory, so each gets the result that its former owner would have reported.
+   * Runs the operations of a former owner whose results are not committed. The daemon answers their calls from its
+   * memory, so each operation gets the result that the former owner would have reported.
    */
   #replay(operations: readonly Operation[]): void {
     for (const operation of operations) {
@@ -322,7 +336,10 @@ export class RemoteSession {
     return remoteState(this.#deps.cib(), this.#session.remote)?.attributes["node_in_maintenance"] === "1";
   }
 
-  /** No plan would start an unmanaged connection again. Only monitors may be repeated on the new boot. */
+  /**
+   * True if the session goes on after a reboot of the node. It does so in maintenance, where no plan would start the
+   * connection again, provided that only monitors are open: no other call may be repeated on the new boot.
+   */
   get #outlastsReboot(): boolean {
     const isHarmless = ({ message }: OpenCall) => message.type === "abort" || message.call.verb === "monitor";
     return this.#isInMaintenance && [...this.#calls.values()].every(isHarmless);
@@ -404,7 +421,8 @@ export class RemoteSession {
 
   #sendCall(open: OpenCall): void {
     const { message } = open;
-    // The daemon may never have got it, and would begin it now.
+    // Outside a primary view, hold back a start or promotion, even a repeated one: the daemon may never have received
+    // it, and would begin it now.
     open.isHeld = message.type === "call" && ACTIVATIONS.has(message.call.verb) && !this.#silence.isCounting;
     if (open.isHeld) return;
 

@@ -1,12 +1,13 @@
-// Counts how long a daemon has been silent for its owner. Outside a primary view, the silence may be the owner's.
+// Counts how long the daemon of a remote node has been silent. The count runs only in a primary view: elsewhere, it may
+// be the counting member that is cut off.
 
 export class Silence {
-  /** The coordinator has been told of it. */
+  /** The coordinator has been told of the silence. */
   isReported = false;
   /** The end of the last attempt to reach the daemon, once that has begun. */
   givesUpAtMs: number | undefined;
   #sinceMs: number;
-  /** Set while the count rests. */
+  /** When the count was paused; undefined while it runs. */
   #pausedMs: number | undefined;
 
   constructor(nowMs: number) {
@@ -18,7 +19,7 @@ export class Silence {
     return this.#pausedMs === undefined;
   }
 
-  /** The count rests while a view forms (undefined), and starts over after one that is not primary. */
+  /** Pauses the count while a view forms (undefined). After a view that is not primary, the count starts over. */
   setPrimary(isPrimary: boolean | undefined, nowMs: number): void {
     this.#sinceMs += nowMs - (this.#pausedMs ?? nowMs);
     this.#pausedMs = isPrimary === true ? undefined : nowMs;
@@ -37,7 +38,7 @@ export class Silence {
     return Math.max(0, Math.round((this.#pausedMs ?? nowMs) - this.#sinceMs));
   }
 
-  /** When it will have lasted this long. Undefined while the count rests. */
+  /** When the silence will have lasted this long. Undefined while the count is paused. */
   reachesMs(durationMs: number): number | undefined {
     return this.isCounting ? this.#sinceMs + durationMs : undefined;
   }

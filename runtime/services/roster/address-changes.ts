@@ -1,8 +1,8 @@
-// Changes of a node's addresses, as pure functions from one roster to the next.
+// Changes of a node's addresses, as pure functions from one roster (the replicated node list) to the next.
 //
-// New addresses are first pending: all nodes use them beside the old ones. They replace those only when every member
-// has received datagrams by way of them, so a wrong address cuts no node off. The old ones stay in use until every file
-// is rewritten.
+// New addresses are first pending: all nodes use them beside the old addresses. They take effect only when every
+// member has received datagrams by way of them, so a wrong address cuts no node off. The old addresses stay in use
+// until every node has rewritten its configuration file.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameLinks, type NodeList, transportAddress } from "../../model/node-list.ts";
@@ -11,10 +11,10 @@ import { nodeName } from "../../model/values/wording.ts";
 import type { NodeFiles, Refusal, RosterCommand } from "./contract.ts";
 import { commanded } from "./node-changes.ts";
 
-/** By member. */
+/** What each member has reported: the nodes in its file, and the routes on which it receives datagrams. */
 type Reports = ReadonlyMap<NodeId, Pick<NodeFiles, "nodes" | "routes">>;
 
-/** A node's present addresses withdraw its pending ones. */
+/** Makes the requested addresses pending. A request for a node's present addresses withdraws its pending change. */
 export function requestAddresses(
   roster: Roster,
   { nodes }: Extract<RosterCommand, { command: "address" }>,
@@ -22,15 +22,15 @@ export function requestAddresses(
 ): Roster | Refusal {
   let pending = roster.pendingLinks ?? [];
   for (const { name, links } of nodes) {
-    const node = roster.nodes.find((one) => one.name === name);
+    const node = roster.nodes.find((entry) => entry.name === name);
     if (node === undefined) return { refused: `There is no node ${name}.` };
     if (isSameLinks(links, linksIn(pending, node.id) ?? node.links)) continue;
 
-    const others = pending.filter((one) => one.node !== node.id);
+    const others = pending.filter((change) => change.node !== node.id);
     const obstacle = whyUnusable({ ...roster, pendingLinks: others }, { node: node.id, links });
     if (obstacle !== undefined) return { refused: obstacle };
 
-    // A file has the wanted addresses already if a recovery or a restore has lost their change.
+    // Ignore a file that has the wanted addresses already, as after a recovery or a restore that has lost this change.
     const isRepeated = (file: NodeList) =>
       linksIn(roster.formerLinks, node.id) === undefined &&
       isSameLinks(entryOf(file, node.id)?.links ?? [], links) &&
@@ -46,8 +46,8 @@ export function requestAddresses(
 }
 
 /**
- * The source address tells a receiver the sender and the link, so no two of them may share one, not even during a
- * change.
+ * Why a node cannot have these addresses, if so. A receiver identifies the sender and the link by the source address,
+ * so no two nodes or links may share an address, not even during a change.
  */
 export function whyUnusable(roster: Roster, { node, links }: NodeLinks): string | undefined {
   const present = entryOf(roster.nodes, node)?.links ?? [];
@@ -56,11 +56,17 @@ export function whyUnusable(roster: Roster, { node, links }: NodeLinks): string 
 
   const wanted = endpointsOf({ links });
   const own = endpointsOf({ links: present });
-  if (wanted.some((one, link) => [wanted, own].some((list) => list.some((other, at) => other === one && at !== link))))
+  if (
+    wanted.some((endpoint, link) =>
+      [wanted, own].some((list) => list.some((other, at) => other === endpoint && at !== link)),
+    )
+  )
     return "One address and port cannot serve two links.";
 
   const used = [...roster.nodes.map(({ id, links }) => ({ node: id, links })), ...(roster.pendingLinks ?? [])];
-  const owner = used.find((other) => other.node !== node && endpointsOf(other).some((one) => wanted.includes(one)));
+  const owner = used.find(
+    (other) => other.node !== node && endpointsOf(other).some((endpoint) => wanted.includes(endpoint)),
+  );
   return owner && `${nodeName(roster.nodes, owner.node)} has this address already.`;
 }
 
@@ -79,8 +85,9 @@ function isBetweenAddresses(roster: Roster, id: NodeId, reports: Reports): boole
 export function followRoutes(roster: Roster, reports: Reports): Roster {
   const { pendingLinks = [], formerLinks = [] } = roster;
   const present = pendingLinks.filter(({ node }) => reports.has(node));
-  // Together first: nodes that change to another address family reach each other only then.
-  const verified = [present, ...present.map((one) => [one])].find(
+  // Try all pending changes together, then each alone. Nodes that move to another address family reach each other only
+  // if they change together.
+  const verified = [present, ...present.map((change) => [change])].find(
     (changes) => changes.length > 0 && obstaclesOf(roster, changes, reports).length === 0,
   );
   if (verified !== undefined) return verified.reduce(withLinks, roster);
@@ -93,12 +100,12 @@ export function followRoutes(roster: Roster, reports: Reports): Roster {
 }
 
 function withLinks(roster: Roster, { node, links }: NodeLinks): Roster {
-  const isOther = (one: NodeLinks) => one.node !== node;
+  const isOther = (change: NodeLinks) => change.node !== node;
   const former = { node, links: entryOf(roster.nodes, node)?.links ?? links };
   const next = {
     ...roster,
     version: roster.version + 1,
-    nodes: roster.nodes.map((one) => (one.id === node ? { ...one, links } : one)),
+    nodes: roster.nodes.map((entry) => (entry.id === node ? { ...entry, links } : entry)),
     pendingLinks: (roster.pendingLinks ?? []).filter(isOther),
     formerLinks: [...(roster.formerLinks ?? []).filter(isOther), former],
   };
@@ -131,7 +138,9 @@ export function strandedNodes(roster: Roster, moving: readonly NodeId[], members
   );
 }
 
-/** Each changed link has to carry datagrams between all members, in both directions. */
+/**
+ * Describes each route that does not work yet. A changed link has to carry datagrams between all members, both ways.
+ */
 function silentRoutes(roster: Roster, changes: readonly NodeLinks[], reports: Reports): string[] {
   const members = roster.nodes
     .filter(({ id }) => reports.has(id))

@@ -39,14 +39,16 @@ export function admissionEdits(cib: Element, nodes: readonly ConfiguredNode[]): 
 }
 
 /**
- * A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. A replaced
- * node never lost its vote.
+ * True if the node has not been a member since it was added, or since its machine was replaced.
+ *
+ * The mark `unstarted` alone does not prove that: a coordinator of an earlier release leaves the mark in place, but
+ * gives a vote to each node that it meets. That test does not work for a replaced node, which keeps its vote.
  */
 export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
   return isVacant(roster, id) || (roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true);
 }
 
-/** A restored configuration may bring the <node> back at any time. */
+/** Deletes what the CIB has of a removed node. A restored configuration may bring its <node> back at any time. */
 function removalEdits(cib: Element, { id }: ConfiguredNode): CibEdit[] {
   const edits: CibEdit[] = [];
   if (configuredNode(cib, `${id}`) !== undefined)

@@ -1,5 +1,8 @@
-// Announcements and removal notices: what nodes without a common view tell each other of the roster, and whose word
-// counts. A later era outranks any version, because a restore or a recovery may go back to an older roster.
+// Announcements and removal notices: how nodes without a common view tell each other of the roster (the replicated node
+// list), and whose information wins. See docs/internals/roster.md.
+//
+// Rosters are ranked by era, then by version. A restore or a recovery begins a new era, and may go back to an older
+// version, so the era counts first.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { LogPosition, QuorumState } from "../../kernel/messages.ts";
@@ -13,7 +16,9 @@ export interface RosterRank {
   readonly version: number;
 }
 
-/** A sender with quorum states no version. */
+/**
+ * Tells a node that it was removed. A sender with quorum states no version, and so outranks every version of its era.
+ */
 export interface RemovalNotice {
   readonly era: number;
   readonly version?: number;
@@ -23,7 +28,7 @@ export interface Announcement extends RosterRank {
   readonly nodes: NodeList;
   /** Further addresses that these nodes may use. */
   readonly otherLinks?: readonly NodeLinks[];
-  /** Of those whose machine was replaced. */
+  /** For each node whose machine was replaced: the number of its current machine (replacement.ts). */
   readonly generations?: readonly { readonly node: NodeId; readonly generation: number }[];
 }
 
@@ -34,7 +39,7 @@ export interface RosterKnowledge {
   readonly announced: Announcement | undefined;
 }
 
-/** An established view shows the best log of its members, also without quorum. */
+/** The era of this node's roster. An established view shows the best log of its members, even without quorum. */
 export function eraOfRoster(position: LogPosition | undefined, established?: QuorumState): RosterKnowledge["era"] {
   if (established?.primary) return eraOf(established.primaryNumber);
   if (position !== undefined && isRestored(position)) return "restored";
@@ -72,7 +77,10 @@ export function announcementOf(known: RosterKnowledge, nodes: NodeList): Announc
   };
 }
 
-/** Only a higher rank takes an address away, so a replayed announcement cannot. */
+/**
+ * Merges a received announcement into the stored one. Only a higher rank takes an address away, so a replayed
+ * announcement cannot.
+ */
 export function mergeAnnouncement(known: RosterKnowledge, received: Announcement): Announcement | undefined {
   const { announced } = known;
   if (compareRanks(received, rankOf(known)) < 0) return withRivalNodes(known, received);
@@ -95,9 +103,13 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
   };
 }
 
-/** A restored roster or an era with a lower number may be a rival. Only a view with all its nodes can find that out. */
+/**
+ * Takes only new nodes and addresses from an announcement of lower rank. Its sender may have a restored roster or a
+ * rival era, and only a view that includes the sender's nodes can find that out.
+ */
 function withRivalNodes(known: RosterKnowledge, received: Announcement): Announcement | undefined {
   const { era, version, nodes } = received;
+  // An older roster of the first era is no rival.
   if (era === 0 && version > 0) return known.announced;
 
   // Another era may also have changed addresses.
@@ -111,7 +123,7 @@ function withRivalNodes(known: RosterKnowledge, received: Announcement): Announc
   return mergeAnnouncement(known, { ...rankOf(known), nodes: news, otherLinks });
 }
 
-/** A recovery or a restore may have lost the new address of an absent node, which then cannot join. */
+/** Warns of an absent node whose new address a recovery or a restore may have lost. Such a node cannot join. */
 export function lostAddressWarnings(roster: Roster | undefined, { nodes }: Announcement): string[] {
   return nodes.flatMap(({ id, name, links }) => {
     const listed = roster?.missedEra?.includes(id) ? entryOf(roster.nodes, id) : undefined;
@@ -126,7 +138,10 @@ export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "node
   return [...nodes.map(({ id, links }) => ({ node: id, links })), ...otherLinks];
 }
 
-/** False if this node may have been added since, or is newly installed. Only a later era outranks a quorum. */
+/**
+ * Whether this node must obey a notice of its removal. It need not if it may have been added again since, or is newly
+ * installed. A notice from a sender with quorum is outranked only by a later era.
+ */
 export function isRemovalBinding(known: RosterKnowledge, notice: RemovalNotice): boolean {
   if (notice.version !== undefined && (known.roster === undefined || known.era === "restored")) return false;
   const rank = { version: Number.POSITIVE_INFINITY, ...notice };

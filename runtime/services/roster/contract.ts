@@ -21,7 +21,7 @@ const routeSchema = closed({ node: entry.id, from: Type.String(), at: Type.Strin
 const filesSchema = closed({
   nodes: nodeListSchema,
   quorum: quorumRulesSchema,
-  /** No write for an earlier version of the roster is pending. */
+  /** The roster's version when this node last had no write of its files pending. */
   rosterVersion: Type.Optional(Type.Integer()),
   /** The sending key, and the second key that is accepted during a key change. */
   key: fingerprintSchema,
@@ -41,7 +41,7 @@ const commandSchema = Type.Union([
     invitation: Type.Optional(id),
   }),
   closed({ command: Type.Literal("remove"), node: Type.String({ maxLength: 1_024 }) }),
-  /** Answered when the addresses are pending, with what they wait for. */
+  /** Answered once the addresses are recorded as pending. The answer says what they wait for. */
   closed({
     command: Type.Literal("address"),
     nodes: Type.Array(closed({ name: entry.name, links: entry.links })),
@@ -72,7 +72,7 @@ export type RosterMessage = Static<typeof rosterMessageSchema>;
 export type RosterCommand = Static<typeof commandSchema>;
 export type RosterRequest = Static<typeof rosterRequestSchema>;
 
-/** One change of the log; no edits if there is nothing to do. */
+/** A change for the coordinator to commit. It has no edits if there is nothing to do. */
 export interface Decision {
   readonly edits: readonly CibEdit[];
   readonly why: string;

@@ -1,4 +1,5 @@
-// Decides the next change of the roster, the quorum mode or the key on the coordinator, from a command or from the members' files.
+// Decides the next change of the roster, the quorum mode or the key on the coordinator, from a command or from the
+// members' files.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
@@ -32,7 +33,9 @@ export interface DecisionInput {
   readonly facts: ClusterFacts;
   readonly files: ReadonlyMap<NodeId, NodeFiles>;
   readonly voting: ModeFacts;
+  /** False if the network backend has its own node list. */
   readonly takesPeers: boolean;
+  /** A new key has not reached all nodes in time. */
   readonly isKeyOverdue: boolean;
   /** Describes a conflict with the nodes of another era. */
   readonly rivalry?: string | undefined;
@@ -175,13 +178,19 @@ function refuseListChange({ takesPeers, rivalry }: DecisionInput): Refusal | und
   return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
 }
 
-/** A fence that has begun goes on after its target has left cleanly. It would hit a machine that is no longer ours. */
+/**
+ * Refuses to remove or replace a node that is being fenced. The fence goes on even after its target has left cleanly,
+ * and would hit a machine that is no longer in the cluster.
+ */
 function refuseDuringFence(name: string, { isFencing }: DecisionInput): Refusal | undefined {
   if (!isFencing(name)) return undefined;
   return { refused: `${name} is being fenced. Try again when "systole status" shows that this has ended.` };
 }
 
-/** The other node of such a pair keeps quorum, so this one need not give up its vote first. */
+/**
+ * Refuses to remove a running node of a pair in the mode `fence`. The other node keeps quorum when this one stops, so
+ * this one need not give up its vote first.
+ */
 function refuseEndOfPair(name: string, roster: Roster, { voting, facts }: DecisionInput): Refusal | undefined {
   const isOnline = roster.nodes.some((node) => node.name === name && facts.members.includes(node.id));
   if (voting.quorum.mode !== "fence" || roster.nodes.length > 2 || !isOnline) return undefined;

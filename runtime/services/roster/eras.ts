@@ -1,4 +1,6 @@
-// Writes the beginning of an era into the configuration. It is the only change that takes several votes at once.
+// Writes the beginning of an era into the configuration. An era is a period in the history of the configuration, which
+// begins with a restore or with a recovery from a lost majority. The founders are the members of its first view. This
+// is the only change that may remove several votes at once.
 
 import { assert } from "../../kernel/assert.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -23,7 +25,7 @@ import { commanded } from "./node-changes.ts";
 /** The properties that were set for the former voters. */
 const VOTING_RULES = [ARBITER, "systole-pair", "systole-expected-votes"];
 
-/** `knownNodes` has an entry for every node that this one talks to. */
+/** How the kernel reads and founds eras. `knownNodes` has an entry for every node that this node talks to. */
 export function eraRecords(knownNodes: () => NodeList): EraRecords {
   return {
     read: erasOf,
@@ -32,7 +34,8 @@ export function eraRecords(knownNodes: () => NodeList): EraRecords {
       const edited = applyEdits(document, [
         ...foundingEdits(document, founding),
         ...founderEdits(document, founders),
-        // The lost nodes may have changed them, so the agents have to go by their data, as after a restore.
+        // Delete the agents' shared records, which the lost nodes may have changed. The agents then go by their data,
+        // as after a restore.
         ...(founding.isRecovery ? sharedRecordRemovals(document) : []),
       ]);
       assert(edited.ok, "the records of an era do not fit the configuration");
@@ -49,7 +52,10 @@ function founderEdits(cib: Element, founders: NodeList): CibEdit[] {
   return [rosterEdit({ ...withFounders(roster, founders), missedEra })];
 }
 
-/** The winning log may be older than the addition of a member. That one may run services, so it is not `unstarted`. */
+/**
+ * Adds the founders that the roster lacks, because the winning log may be older than their addition. Such a member may
+ * run services, so it is not marked `unstarted`.
+ */
 function withFounders(roster: Roster, founders: NodeList): Roster {
   const nodes = mergeLists(
     roster.nodes,
@@ -63,8 +69,8 @@ function withFounders(roster: Roster, founders: NodeList): Roster {
 }
 
 /**
- * A half that has won the tie cannot change the voters step by step. So once the operator has removed a node of the
- * other half, and all of that half are down, it keeps only its own votes.
+ * Begins an era in which only the surviving half has votes, once the operator has removed a node of the other half and
+ * all of that half are down. A half that has won a tie has no majority, so it cannot change the voters step by step.
  */
 export function survivingHalfEdits(cib: Element, { view, primaryNumber }: QuorumState): CibEdit[] {
   const voters = committedVoters(cib);

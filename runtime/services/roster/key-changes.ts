@@ -17,7 +17,7 @@ export function beginKeyChange(
 ): KeyState | Refusal {
   const { change } = state;
   if (isUnderWay(change)) return change.fingerprint === fingerprint ? state : keyChangeUnderWay(change);
-  // Only this record makes a node delete a key that was rolled back.
+  // Do not overwrite the record of the last change while a node still needs it to delete a key that was rolled back.
   if (change !== undefined && files.some((own) => keyOrder(change, own) !== undefined))
     return { refused: `A node has not deleted the key ${change.fingerprint} yet. "systole events" may say why.` };
   if (absent.length === 0) return { change: { fingerprint, phase: "learn", generated } };
@@ -48,6 +48,7 @@ export function nextPhase(
   switch (phase) {
     case "learn":
       if (all(({ key, otherKey }) => key === fingerprint || otherKey === fingerprint)) return "use";
+      // Roll back if the time is over, or if any node is offline.
       return isOverdue || !all(() => true) ? "dropped" : phase;
     case "use":
       return all(({ key }) => key === fingerprint) ? "forget" : phase;

@@ -1,5 +1,8 @@
-// Decides which quorum rules are wanted, from a command or from the members' files. controller/voters.ts then takes the
-// steps. As with the node list, a command marks the files as outdated, so an old file is never mistaken for an edit.
+// Decides which quorum rules are wanted, from a command or from the members' configuration files, and records them as
+// the quorum request. controller/voters.ts then changes the rules in safe steps. See docs/internals/roster.md.
+//
+// As with the node list, a command marks every file as outdated until its node has rewritten it. So an old file is
+// never mistaken for an edit.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -39,7 +42,7 @@ export interface ModeFacts {
 
 export interface ModeChoice {
   readonly mode: QuorumMode;
-  /** The unfenced mode takes any resource. */
+  /** Allows the unfenced mode whatever the resources are. */
   readonly force?: boolean | undefined;
 }
 
@@ -50,7 +53,8 @@ export type FileRules = ReadonlyMap<NodeId, { readonly quorum: QuorumRules }>;
 export function followRules(facts: ModeFacts, roster: Roster, files: FileRules): Decision | undefined {
   const { cib } = facts;
   const before = quorumRequestOf(cib);
-  // While the steps last, a report may be overtaken by a write for the previous command.
+  // Ignore the files while the mode is changing: a node may still rewrite its file for the previous command after it
+  // has reported the file.
   if (before !== undefined && before.wanted?.mode !== recordedRules(cib)?.mode) return undefined;
 
   const request = before ?? { outdated: [], differing: [], unreported: roster.nodes.map(({ id }) => id) };
@@ -72,14 +76,17 @@ export function followRules(facts: ModeFacts, roster: Roster, files: FileRules):
   return { edits, why: `the quorum settings change (${effect}), as the files of all members say` };
 }
 
-/** The first rules are those by which most members count already. Later ones need the files of all members. */
+/**
+ * The rules that the members' files propose, if any. The first rules of a cluster are those that a majority has in its
+ * files. A later change needs the files of all members to agree.
+ */
 function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRules | undefined {
   const members = [...files.keys()];
   const votes = votesIn(roster);
   const candidates = [...files.values()].map(({ quorum }) => quorum);
   const holdersOf = (rules: QuorumRules) => members.filter((id) => isSameRules(rules, files.get(id)?.quorum));
   if (request.wanted === undefined) {
-    // A disagreement does not end because one side is offline.
+    // Also count the offline nodes that are known to differ: a disagreement does not end because one side is offline.
     const known = new Map([...votes].filter(([id]) => files.has(id) || request.differing.includes(id)));
     return candidates.find((rules) => hasMajority(known, holdersOf(rules)));
   }
@@ -97,7 +104,7 @@ function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules)
   return isOverride || hasMajority(votes, members) ? rules : undefined;
 }
 
-/** What is known of an absent node stays. */
+/** Updates which nodes have outdated, differing or unreported files. The entries of absent nodes stay as they are. */
 function withReports(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRequest {
   const ids = roster.nodes.map(({ id }) => id);
   const differs = (id: NodeId) => {
@@ -111,7 +118,9 @@ function withReports(request: QuorumRequest, roster: Roster, files: FileRules): 
   return { ...request, outdated, differing, unreported };
 }
 
-/** The last step of a command, so that the services can fail over all the way. */
+/**
+ * Ends the unfenced mode once the wanted mode is in effect. This comes last, so that services can fail over throughout.
+ */
 function endOfUnfencedMode(facts: ModeFacts, { endsUnfenced, ...request }: QuorumRequest): Decision | undefined {
   const { cib, quorum } = facts;
   if (!endsUnfenced || quorum.mode !== request.wanted?.mode || lacksArbiterVote(quorum)) return undefined;
@@ -120,7 +129,7 @@ function endOfUnfencedMode(facts: ModeFacts, { endsUnfenced, ...request }: Quoru
   return { edits: [quorumRequestEdit(request), ...switchEdits(cib, request.wanted)], why: "the unfenced mode ends" };
 }
 
-/** An arbiter has a vote only while a tie is possible. */
+/** True if the arbiter should have a vote, and has none yet. It gets a vote only while a tie is possible. */
 export function lacksArbiterVote(quorum: QuorumConfig): boolean {
   return quorum.mode === "arbiter" && quorum.arbiter === undefined && configuredVotes(quorum) % 2 === 0;
 }
@@ -142,7 +151,7 @@ export function requestMode(choice: ModeChoice, facts: ModeFacts, files: FileRul
   return { edits, why: `the quorum mode is to be ${mode}` };
 }
 
-/** Marks all files as outdated. */
+/** Records the wanted rules, and marks all files as outdated. */
 export function requestEdit(cib: Element, wanted: QuorumRules, endsUnfenced = false): CibEdit {
   return quorumRequestEdit({
     wanted: rulesOf(wanted),
@@ -153,7 +162,7 @@ export function requestEdit(cib: Element, wanted: QuorumRules, endsUnfenced = fa
   });
 }
 
-/** Only the mode changes. */
+/** The current rules, with the chosen mode. */
 export function wantedRules({ mode }: ModeChoice, { cib, quorum }: ModeFacts): QuorumRules {
   const rules = quorumRequestOf(cib)?.wanted ?? quorum;
   if (mode !== "unfenced") return rulesOf({ ...rules, mode });
@@ -182,7 +191,7 @@ export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | und
   const request = quorumRequestOf(cib);
   if (request === undefined) return "The cluster has not recorded its quorum settings yet. Try again in a moment.";
 
-  // This only rewrites files, or withdraws a change.
+  // A request for the present mode only rewrites files, or withdraws a change, so it does not need the absent nodes.
   const isInEffect = mode === (isUnfenced(cib) ? "unfenced" : recordedRules(cib)?.mode);
   const hasWork = request.differing.length > 0 || isModeChanging(cib);
   if (isInEffect && mode !== "arbiter") return hasWork ? undefined : engineObstacle(mode, view);
@@ -205,7 +214,9 @@ export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | und
   );
 }
 
-/** Corosync must see a quorum too, and its two_node holds here. */
+/**
+ * Why the Corosync backend rules this mode out, if so. Corosync must see a quorum too, and its two_node applies here.
+ */
 function engineObstacle(mode: QuorumMode, { backendVotes }: View): string | undefined {
   const remedy = engineRemedy(mode, backendVotes);
   if (remedy !== undefined) return `Corosync gives no quorum to half of the votes. ${remedy}`;
@@ -234,7 +245,10 @@ export function absentVoters({ quorum, view }: ModeFacts): QuorumConfig["nodes"]
   return quorum.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
 }
 
-/** A file follows once the mode is in effect, so it names its arbiter as long as that has a vote. */
+/**
+ * The order to write the wanted rules to this node's file, if that is due. The file is rewritten only once the mode is
+ * in effect, so that it names its arbiter for as long as the arbiter has a vote.
+ */
 export function rulesOrder(cib: Element, self: NodeId, file: QuorumRules | undefined): RosterOrder | undefined {
   const { wanted, outdated = [] } = quorumRequestOf(cib) ?? {};
   if (wanted === undefined || file === undefined || !outdated.includes(self)) return undefined;

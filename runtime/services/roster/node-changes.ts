@@ -1,8 +1,9 @@
-// Membership changes as pure functions from one roster to the next.
+// Adds and removes nodes, as pure functions from one roster (the replicated node list) to the next. See
+// docs/internals/roster.md.
 //
-// A command changes the roster at once, and marks the entry as outdated in every node's file until that is rewritten.
-// Files change the roster only when all members agree on an entry that none has outdated, so an old file is never
-// mistaken for an edit.
+// A command changes the roster at once, and marks the entry as outdated in every node's configuration file until the
+// node has rewritten it. Edited files change the roster only when all members agree on an entry, and none has it
+// marked. So an old file is never mistaken for an edit.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -66,8 +67,11 @@ export function addNode(
     return commanded(withNodes(roster, mergeLists([added], roster.nodes), facts.cib), added.id);
   }
 
-  const moved = roster.nodes.map((one) => ({ ...one, links: linksIn(roster.pendingLinks, one.id) ?? one.links }));
-  const other = [...roster.nodes, ...moved].find((one) => collide(one, added));
+  const moved = roster.nodes.map((entry) => ({
+    ...entry,
+    links: linksIn(roster.pendingLinks, entry.id) ?? entry.links,
+  }));
+  const other = [...roster.nodes, ...moved].find((entry) => collide(entry, added));
   if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
 
   const remote = [...remoteNodes(facts.cib).values()].find(({ name }) => sameText(name, node.name));
@@ -83,7 +87,8 @@ export function addNode(
   if (!isNodeId(added.id)) return { refused: "The highest id is taken. Name a free one." };
 
   const next = commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
-  // It may return with its old file, in which its removal has taken its vote.
+  // A node that is added again may return with its old file, from which its removal has taken its vote. Mark that entry
+  // as outdated.
   const hadOtherVotes = votesOf(entryOf(roster.removed, added.id) ?? added) !== votesOf(added);
   if (!hadOtherVotes || outdatedEntries(next, added.id).length > 0) return next;
   return { ...next, outdated: [...next.outdated, { node: added.id, entries: [added.id] }] };
@@ -92,7 +97,7 @@ export function addNode(
 /** Removes a node that is known to be down. A running node that the others need for quorum loses its vote instead. */
 export function removeNode(roster: Roster, name: string, facts: ClusterFacts): Roster | Refusal {
   const { cib, members } = facts;
-  const node = roster.nodes.find((one) => one.name === name);
+  const node = roster.nodes.find((entry) => entry.name === name);
   if (node === undefined) return roster;
   if (members.includes(node.id)) {
     if (!isNeeded(node.id, roster, facts)) return { refused: `${name} runs. Run "systole stop" there first.` };
@@ -103,17 +108,17 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
   const isUnused = isUnstarted(cib, roster, node.id) && nodeState(cib, `${node.id}`) === undefined;
   const obstacle = isUnused ? undefined : whyNotDown(cib, node);
   if (obstacle !== undefined) return { refused: obstacle };
-  const nodes = roster.nodes.filter((one) => one !== node);
+  const nodes = roster.nodes.filter((entry) => entry !== node);
   return commanded(withNodes(roster, nodes, cib), node.id);
 }
 
 /** Reconciles the roster with the files and the view. Returns the same object if nothing changes. */
 export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
-  const outdated = roster.outdated.flatMap((one) => {
-    const file = facts.files.get(one.node);
-    if (file === undefined) return [one];
-    const entries = one.entries.filter((id) => !isSameEntry(entryOf(file, id), entryOf(roster.nodes, id)));
-    return entries.length === one.entries.length ? [one] : entries.length === 0 ? [] : [{ ...one, entries }];
+  const outdated = roster.outdated.flatMap((marks) => {
+    const file = facts.files.get(marks.node);
+    if (file === undefined) return [marks];
+    const entries = marks.entries.filter((id) => !isSameEntry(entryOf(file, id), entryOf(roster.nodes, id)));
+    return entries.length === marks.entries.length ? [marks] : entries.length === 0 ? [] : [{ ...marks, entries }];
   });
 
   const isAbsent = (id: NodeId) => !facts.members.includes(id);
@@ -131,7 +136,10 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   return withNodes(roster, nodes, facts.cib);
 }
 
-/** The files agree on a new node or other votes only because a node that stays, and disagrees, has gone offline. */
+/**
+ * True if the files agree on a new node or on other votes only because a node that disagrees has gone offline. A node
+ * that the files remove does not count.
+ */
 function isAgreedByAbsence(
   { nodes, differingLists = [] }: Roster,
   agreed: NodeList,
@@ -144,7 +152,10 @@ function isAgreedByAbsence(
   return members.every(hasDiffered) && hasDissenter && !agreed.every(isListedAlike);
 }
 
-/** Addresses may differ, because a node uses those of all sources. Returns the same object if nothing changes. */
+/**
+ * Records the nodes whose files list other nodes or votes than the roster. Addresses are not compared, because a node
+ * uses those of all sources. Returns the same object if nothing changes.
+ */
 export function markDifferingLists(roster: Roster, files: ClusterFacts["files"]): Roster {
   const { nodes, differingLists: before = [] } = roster;
   const differs = (id: NodeId) => {
@@ -168,9 +179,10 @@ export function hasVotes(nodes: NodeList): boolean {
 
 /** True if this id belongs to a removed node with another name. */
 export function isRetired({ removed }: Roster, { id, name }: Pick<NodeEntry, "id" | "name">): boolean {
-  return removed.some((one) => one.id === id && one.name !== name);
+  return removed.some((entry) => entry.id === id && entry.name !== name);
 }
 
+/** The roster's nodes, with the changes on which the files of all members agree. */
 function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): NodeList {
   const [first = [], ...others] = files.values();
   const outdated = new Set(members.flatMap((id) => outdatedEntries(roster, id)));
@@ -228,7 +240,7 @@ export function commanded(roster: Roster, entry: NodeId): Roster {
 
 /** True if an added node is new to the cluster, or was down when it was removed. */
 function runsNothing(roster: Roster, node: NodeEntry, cib: Element): boolean {
-  if (roster.nodes.some((one) => collide(one, node))) return false;
+  if (roster.nodes.some((entry) => collide(entry, node))) return false;
   if (nodeState(cib, `${node.id}`) !== undefined) return whyNotDown(cib, node) === undefined;
   return entryOf(roster.removed, node.id) !== undefined || !(isListed(cib, node) || voterIds(cib).includes(node.id));
 }
@@ -254,10 +266,10 @@ function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: C
 
 /** The name's previous id, or one that was never used. */
 function idFor(roster: Roster, name: string, cib: Element): NodeId {
-  const before = roster.removed.findLast((one) => one.name === name)?.id;
+  const before = roster.removed.findLast((entry) => entry.name === name)?.id;
   if (before !== undefined) return before;
   const listed = listedNames(cib);
-  const own = listed.find((one) => one.name === name)?.id;
+  const own = listed.find((entry) => entry.name === name)?.id;
   const isFree = (id: NodeId) => entryOf([...roster.nodes, ...roster.removed], id) === undefined;
   if (own !== undefined && isNodeId(own) && isFree(own)) return own;
   return Math.max(roster.lastId, ...voterIds(cib), ...listed.map(({ id }) => id).filter(isNodeId)) + 1;

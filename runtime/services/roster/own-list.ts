@@ -1,4 +1,5 @@
-// Computes a node's effective node list from its file, the roster and announcements.
+// Computes the nodes and addresses that this node talks to. It has three sources: its configuration file, the roster
+// (the replicated node list), and the announcements of other nodes (announced.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -19,26 +20,31 @@ import { committedVoters, type Votes } from "../controller/voters.ts";
 import { addressesIn, newerAnnouncement, type RosterKnowledge } from "./announced.ts";
 import type { Contact } from "./contract.ts";
 
-/** Removed nodes that are notified if they start again; each is a peer of the transport. */
+/**
+ * How many removed nodes are told of their removal if they start again. Each stays a peer of the transport for that.
+ */
 const MAX_NOTIFIED = 16;
 
 export interface ListSources extends RosterKnowledge {
   readonly self: NodeId;
   readonly file: NodeList;
-  /** Outside a primary view, the last log entries may still be discarded. */
+  /** A primary view has seen this version of the roster. Otherwise its log entry may still be discarded. */
   readonly isCommitted: boolean;
+  /** False if the network backend has its own node list. */
   readonly takesPeers: boolean;
 }
 
 /**
- * An extra peer is harmless, because votes and fencing follow the log; a missing one splits the cluster. So only a
- * committed removal drops a node. An entry has the addresses of the file, unless that is known to be outdated;
- * `contactsOf` adds the others.
+ * The nodes that this node talks to, including itself. Only a committed removal drops a node: an extra peer is
+ * harmless, because votes and fencing follow the log, but a missing peer splits the cluster.
+ *
+ * An entry has the addresses from the file, unless the file is known to be outdated. `contactsOf` adds the others.
  */
 export function ownNodes(sources: ListSources): NodeList {
   const { self, file, roster, isCommitted, announced, takesPeers } = sources;
   const listed = roster?.nodes ?? [];
   const outdated = roster === undefined ? [] : outdatedEntries(roster, self);
+  // In order of precedence: of two entries that collide, `mergeLists` keeps the first.
   const merged = takesPeers
     ? mergeLists(
         file.filter(({ id }) => id === self),
@@ -66,14 +72,14 @@ export function notifiedNodes(
     const others = contacts.find((contact) => contact.node === node.id)?.others ?? [];
     return { ...node, links: [node.links, ...others].flat() };
   });
-  const isFree = (one: NodeList[number]) =>
-    one.links.length === nodes[0]?.links.length && !used.some((node) => collide(node, one));
+  const isFree = (removed: NodeList[number]) =>
+    removed.links.length === nodes[0]?.links.length && !used.some((node) => collide(node, removed));
   return mergeLists(roster.removed.filter(isFree).slice(-MAX_NOTIFIED).reverse());
 }
 
 /**
- * For the nodes with several addresses or a replaced machine. Any source may be the outdated one, so a node binds and
- * dials the addresses of all: the roster, its file and announcements.
+ * The contacts of the nodes that have further addresses or a replaced machine. Any source may be outdated, so a node
+ * binds and dials the addresses of all three.
  */
 export function contactsOf(sources: Omit<ListSources, "isCommitted">, nodes: NodeList): Contact[] {
   const { self, file, roster, announced, takesPeers } = sources;

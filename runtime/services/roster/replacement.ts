@@ -1,5 +1,5 @@
-// Hands a node's name, id and vote to a new machine. Each machine of a node has a generation, and the others refuse all
-// but the last.
+// Hands a node's name, id and vote to a new machine. The machines of a node are numbered by generation, and the other
+// nodes refuse every machine but the latest.
 
 import { isSameLinks } from "../../model/node-list.ts";
 import { MAX_GENERATION, type Roster, replacementOf } from "../../model/records/roster.ts";
@@ -8,9 +8,9 @@ import type { Refusal, RosterCommand } from "./contract.ts";
 import { type ClusterFacts, commanded, whyNotDown } from "./node-changes.ts";
 
 /**
- * From here on the old machine is shut out, so the node counts as down until the new one starts, also after a restart
- * of all nodes. A join repeats this with the new machine's addresses, which shuts out any other that has used the same
- * token.
+ * Raises the node's generation, which shuts the old machine out. The node then counts as down until the new machine
+ * starts, even after a restart of all nodes. The join of the new machine calls this again with its addresses, which
+ * shuts out any other machine that has used the same token.
  */
 export function replaceNode(
   roster: Roster,
@@ -32,12 +32,12 @@ export function replaceNode(
   const generation = (before?.generation ?? 0) + 1;
   if (generation > MAX_GENERATION) return { refused: `${name} was replaced too often. Remove it, and add it again.` };
 
-  const isOther = (one: { readonly node: number }) => one.node !== id;
+  const isOther = (entry: { readonly node: number }) => entry.node !== id;
   const oldLinks = isUnstarted && before !== undefined ? before.links : node.links;
   const next = {
     ...roster,
     version: roster.version + 1,
-    nodes: roster.nodes.map((one) => (one === node ? { ...node, links } : one)),
+    nodes: roster.nodes.map((entry) => (entry === node ? { ...node, links } : entry)),
     unstarted: isUnstarted ? roster.unstarted : [...roster.unstarted, id],
     outdated: roster.outdated.filter(isOther),
     pendingLinks: (roster.pendingLinks ?? []).filter(isOther),

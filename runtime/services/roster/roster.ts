@@ -1,5 +1,8 @@
-// The roster service: reconciles this node's node list, files and key with the replicated log, and on the coordinator
-// changes the roster. Every step follows from committed state, so an interrupted change resumes by itself.
+// The service that maintains the roster: the replicated list of the cluster's nodes (docs/internals/roster.md).
+//
+// On every node, it keeps the peers, the configuration file and the key in line with the replicated log. On the
+// coordinator, it also changes the roster. Every step follows from committed state, so an interrupted change resumes by
+// itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { ERA_ANNOUNCEMENT_MS } from "../../kernel/cib/later-era.ts";
@@ -51,7 +54,7 @@ export interface RosterConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
-  /** Of the stored log. */
+  /** The position of the stored log. */
   readonly position?: () => LogPosition;
   readonly quorum: (cib: Element) => QuorumConfig;
   /** On the coordinator: the CIB including uncommitted status. */
@@ -220,7 +223,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
           `${nodeName(this.#config.nodes, input.by)} says that this node was removed from the cluster, or replaced`,
         );
     } else if (!this.#isPrimary || isOfLaterEra(this.#knowledge, input.announcement)) {
-      // A member of a primary view has the log of its own era.
+      // A member of a primary view has the log of its own era, so only an announcement of a later era can be news to
+      // it.
       this.#announced = mergeAnnouncement(this.#knowledge, input.announcement);
     } else {
       for (const text of lostAddressWarnings(this.#roster, input.announcement)) this.#warnOnce(text);
@@ -247,7 +251,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#warnings.add(text);
   }
 
-  /** Also without quorum: the removed node may hold the voters that this node needs in a view of its own. */
+  /**
+   * Tells a removed or replaced machine that it must stop. This also happens without quorum, because that machine may
+   * have formed a separate view with voters that this node needs.
+   */
   #notifyRemoved(node: NodeId): void {
     const roster = this.#roster;
     if (roster === undefined || !(entryOf(this.#used?.removed ?? [], node) ?? replacementOf(roster, node))) return;
@@ -279,7 +286,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (this.#writeRetryMs !== undefined) return;
 
     const entries = entriesToWrite(sources);
-    // A list of nodes may be valid only with the new rules, or the rules only with it. So a failed write yields.
+    // If both the nodes and the rules have to be written, alternate between them: the new nodes may be valid only with
+    // the new rules, or the other way round, so either write may fail until the other is done.
     const ofRules = rulesOrder(this.#cib, self, files.quorum);
     const order: RosterOrder | undefined =
       entries.length > 0 && !(ofRules !== undefined && this.#lastWrite === "write-nodes")
@@ -310,7 +318,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (!hasSameNodes || !hasSameContacts || !isSameList(removed, used?.removed ?? []))
       this.#order({ order: "use-nodes", nodes, removed, contacts });
 
-    // A member of a primary view has taken part in the change.
+    // Warn only outside a primary view. A member of such a view has taken part in the change.
     if (hasSameNodes || this.#isPrimary) return;
     const names = nodes.map(({ name }) => name).join(", ");
     this.#event(
@@ -328,7 +336,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#order({ order: "use-nodes", nodes, removed, contacts });
   }
 
-  /** Only once the view is established, when the coordinator has dropped the previous view's reports. */
+  /**
+   * Reports this node's files to the coordinator. It waits until the view is established, because only then has the
+   * coordinator dropped the reports of the previous view.
+   */
   #report(files: NodeFiles): void {
     const quorumState = this.#quorumState;
     if (quorumState?.established !== true) return;
@@ -343,15 +354,16 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   /**
-   * A node that does not know all members cannot join them to get the log. Every member announces, because it may know
-   * only one.
+   * Sends the roster to the nodes outside the view. A node that does not know all members cannot join them to get the
+   * log. Every member announces, because that node may know only one of them.
    */
   #announce({ takesPeers }: HostState): void {
     const quorumState = this.#quorumState;
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
     const isLeader = this.#isPrimary && quorumState?.coordinator === this.#config.self;
-    // Empty stores answer a roster that they have heard, because its holder may not know all of them.
+    // A node without a roster also announces once it has heard one, because the roster's holder may not know all such
+    // nodes.
     const knowsCluster = roster !== undefined || (this.#announced?.version ?? 0) > 0;
     const announces = takesPeers && quorumState?.established === true && (knowsCluster || isLeader);
     const members = new Set(quorumState?.view.members.map(({ id }) => id));
@@ -403,7 +415,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     }
   }
 
-  /** A write for an earlier roster could otherwise land after the file was found to be up to date. */
+  /**
+   * True if the member has reported its files, and has no write for an earlier roster pending. Such a write could
+   * otherwise land after the file was found to be up to date.
+   */
   #isCurrent(files: NodeFiles | undefined): boolean {
     const version = this.#roster?.version;
     return files !== undefined && (version === undefined || (files.rosterVersion ?? version) === version);
@@ -450,7 +465,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (this.#change?.request.id !== id) return;
     const { request, view, isRoutine, pending } = this.#change;
     const { why } = request;
-    // It may still be committed, and the next change would overwrite it.
+    // Repeat a change with an unknown outcome: it may still be committed, and the next change would overwrite it.
     if (outcome.outcome === "unknown" && view === this.#quorumState?.view) {
       this.#effects.push({ type: "change", request });
       return;

@@ -14,9 +14,9 @@ import {
   votesBetween,
 } from "../controller/voters.ts";
 
-/** `wanted` counts while a document has no voters. */
+/** Why the change is refused, if it is. `wanted`, the votes in this node's file, stand in for a CIB without voters. */
 export function refusedVoterChange(next: Element, previous: Element, wanted: Votes): string | undefined {
-  // Only the coordinator can begin an era (eras.ts).
+  // The beginning of an era may change several votes at once, and only the coordinator can begin one (eras.ts).
   if (erasOf(next).at(-1) !== erasOf(previous).at(-1)) return undefined;
   return refusedVoters(next, previous, wanted) ?? refusedArbiter(next, previous);
 }

@@ -22,18 +22,21 @@ import {
 } from "../../model/records/ticket-record.ts";
 import { compareText } from "../../model/values/text.ts";
 
-/** The wall clock of the node that has received a request. Only it is comparable with the client's `expires`. */
+/**
+ * Names the pseudo-element that carries the wall clock of the node that received a request. Only that clock is
+ * comparable with the client's `expires`.
+ */
 const CLIENT_CLOCK = "systole-ticket-clock";
 
 export interface Admitter {
   readonly node: string;
-  /** Larger than the mark of each withdrawal that this node has committed before. */
+  /** Returns the mark for a withdrawal (a revocation or standby). It is larger than every earlier mark of this node. */
   readonly nextMark: () => [incarnation: number, count: number];
-  /** For a request that is not dated. */
+  /** The time to use for a request that carries no clock. */
   readonly epochMs: number;
 }
 
-/** Dates a change of tickets. The edit changes nothing. */
+/** Attaches this node's clock to a change of tickets, as the deletion of an element that does not exist. */
 export function withClientClock(request: ChangeRequest, epochMs: number): ChangeRequest {
   if (!request.edits.some(editsTickets)) return request;
   const clock: CibEdit = {
@@ -81,7 +84,10 @@ export function withStatus(cib: Element, status: Element): Element {
   return mapChildren(cib, (child) => (child === old ? status : child));
 }
 
-/** `source`: the record before the request. `isSet`: the request has set `expires`. */
+/**
+ * The ticket's state and remaining lease after a request. `source`: the record before the request. `isSet`: the request
+ * has set `expires`.
+ */
 function leaseOf(
   state: TicketState | undefined,
   source: TicketRecord | undefined,

@@ -1,5 +1,5 @@
-// Merges the copies of ticket records. A grant stands only if it was made in knowledge of every withdrawal, so no clock
-// and no quorum decides.
+// Merges the copies of ticket records that different nodes hold. A grant stands only if it was made in knowledge of
+// every withdrawal (revocation or standby). Version vectors show that, so the merge needs neither clocks nor quorum.
 
 import { isSameState, leaseEnd, type TicketRecord } from "../../model/records/ticket-record.ts";
 import { compareText } from "../../model/values/text.ts";
@@ -47,7 +47,7 @@ export function isSameChange(one: TicketRecord, other: TicketRecord): boolean {
   return one.permit === other.permit && isSameState(one.state, other.state);
 }
 
-/** Whether a change was made after a withdrawal. Of the changes of an earlier release, only `last-granted` tells. */
+/** Whether a change was made after a withdrawal. If an earlier release made either, only `last-granted` can tell. */
 function follows(change: TicketRecord, withdrawal: TicketRecord): boolean {
   if (change.isUnordered || withdrawal.isUnordered) return change.grantedEpochSeconds > withdrawal.grantedEpochSeconds;
 
@@ -56,10 +56,12 @@ function follows(change: TicketRecord, withdrawal: TicketRecord): boolean {
   );
 }
 
+/** The sort key of a copy: the highest is the newest. */
 function serials({ serial, state }: TicketRecord): number[] {
   return [serial, Number(state !== undefined), leaseEnd(state) ?? 0];
 }
 
+/** The sort key if a copy comes from an earlier release, which does not maintain `serial`. */
 function dates({ grantedEpochSeconds, state, serial }: TicketRecord): number[] {
   return [grantedEpochSeconds, Number(state !== undefined), leaseEnd(state) ?? 0, serial];
 }

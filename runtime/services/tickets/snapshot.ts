@@ -8,7 +8,7 @@ export interface TicketSnapshot {
   readonly atMs: number;
 }
 
-/** Precedes the answer to the change that has caused it. */
+/** Saves the tickets. This effect precedes the answer to the change that has caused it. */
 export interface SaveTickets {
   readonly type: "save-tickets";
   readonly snapshot: TicketSnapshot;

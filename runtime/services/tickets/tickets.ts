@@ -1,8 +1,8 @@
-// A node's own copy of the ticket records: it is saved for the next incarnation, contributed to each new view, and ends
-// each lease on time.
+// A node's own copy of the ticket records. The node saves the copy for its next incarnation, contributes it to each new
+// view, and uses it to end each ticket's lease on time.
 //
-// The status section lives only in memory, and a merge keeps only the coordinator's. These copies give tickets the
-// guarantees that it lacks.
+// The CIB alone could lose a revocation: its status section lives only in memory, and when partitions merge, only the
+// coordinator's tickets are kept.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
@@ -28,7 +28,9 @@ import { admitTickets, withClientClock, withStatus } from "./admission.ts";
 import { isSameChange, isStricter, mergeRecords } from "./merge.ts";
 import type { SaveTickets, TicketSnapshot } from "./snapshot.ts";
 
-/** The pause before a correction is requested again. One that is refused must not keep the node busy. */
+/**
+ * The pause before a correction of the CIB is requested again, so that a refused request does not keep the node busy.
+ */
 const RETRY_MS = 250;
 
 export interface TicketsConfig {
@@ -104,7 +106,7 @@ export class Tickets {
     return [...effects, ...this.#correct()];
   }
 
-  /** A client's request, as this node passes it on. */
+  /** Attaches this node's wall clock to a client's request, if that changes tickets. */
   dated(request: ChangeRequest, nowMs: number): ChangeRequest {
     return withClientClock(request, nowMs + this.#epochOffsetMs);
   }
@@ -129,7 +131,8 @@ export class Tickets {
     if (change.request.id !== this.#requestId)
       return admitTickets(change, { node: `${self}`, nextMark: () => [incarnation, ++this.#count], epochMs });
 
-    // A renewal may have overtaken this request. An expiry is no withdrawal: another partition may have a longer lease.
+    // This is the node's own correction. Expire only the records that are unchanged, because a renewal may have
+    // overtaken the request. An expiry is not recorded as a withdrawal: another partition may have a longer lease.
     const status = statusOf(change.previous);
     const expired = this.#recordsAt(nowMs).filter(({ leaseMs }) => leaseMs === 0);
     const records = ticketRecords(status, epochMs).map((record) =>
@@ -147,19 +150,22 @@ export class Tickets {
     );
   }
 
-  /** Within a view, changes are ordered, so the last one counts. */
+  /**
+   * Updates this node's records from the status. The first CIB of a view is merged with them. Within a view, changes
+   * are ordered, so the last change replaces the record.
+   */
   #learn(status: Element): TicketsEffect[] {
     const epochMs = this.#nowMs + this.#epochOffsetMs;
     const own = this.#recordsAt(this.#nowMs);
     const earlier = ticketRecords(this.#status, epochMs);
-    const isOwn = (record: TicketRecord) => own.find(({ id }) => id === record.id);
+    const ownCopyOf = (record: TicketRecord) => own.find(({ id }) => id === record.id);
     const shown = ticketRecords(status, epochMs);
 
     const changed = shown.filter((record) => isNews(record, earlier));
     const kept = own.filter(({ id }) => !changed.some((record) => record.id === id));
     const records = this.#isMerging
       ? mergeRecords([...shown, ...own]).map((record) => limitedTo(shown, record))
-      : mergeRecords([...kept, ...changed.map((record) => withLeaseOf(isOwn(record), record))]);
+      : mergeRecords([...kept, ...changed.map((record) => withLeaseOf(ownCopyOf(record), record))]);
 
     const events = shown.filter((record) => hasExpired(record, earlier)).map(expiryEvent);
     this.#status = status;
@@ -196,7 +202,10 @@ export class Tickets {
   }
 }
 
-/** A grant that the coordinator has not taken over must not come back under a later one. */
+/**
+ * Limits a record to what the status shows. A grant that this coordinator has not adopted must not come back under a
+ * later coordinator.
+ */
 function limitedTo(shown: readonly TicketRecord[], record: TicketRecord): TicketRecord {
   const limit = shown.find(({ id }) => id === record.id);
   if (limit === undefined || limit.permit === "forgotten") return afterReboot(record);

@@ -82,7 +82,7 @@ export const agentOutcomeSchema = Type.Union([
     reason: text,
     /** The monitor itself says that it cannot tell. */
     isAnswer: onlyTrue,
-    /** With that answer: the state by the start record. */
+    /** With `isAnswer`: the last state that the start record has. */
     lastState: Type.Optional(Type.Enum(["running", "promoted", "failed"])),
   }),
 ]);

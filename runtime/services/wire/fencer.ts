@@ -68,7 +68,10 @@ export const fenceRecordSchema = closed({
 });
 
 export const fencesUnderWaySchema = closed({
-  /** `requested` is the action, if an operator requested it. */
+  /**
+   * Why each node is being fenced. `life` is the target's incarnation, and `requested` the action of an operator, if
+   * any.
+   */
   causes: Type.Array(
     closed({
       target: cibName,

@@ -7,7 +7,7 @@ import { agentCallSchema, agentOutcomeSchema } from "./agent-calls.ts";
 import { attributeValue, cibName, count, id, incarnation, message, milliseconds, onlyTrue, text } from "./fields.ts";
 import { operationSchema, resourceSchema } from "./operations.ts";
 
-/** Longer than any driver allows. It bounds the search for a time that is long enough. */
+/** Longer than any watchdog driver allows. It bounds the search for a timeout that is long enough. */
 const MAX_WATCHDOG_TIMEOUT_MS = 86_400_000;
 
 export const instance = Type.String({ maxLength: CIB_LIMITS.idCharacters });

@@ -43,7 +43,10 @@ export const remoteReportSchemas = [
   }),
   /** The daemon obeys this later epoch. */
   message("remote-superseded", { ...session, laterEpoch: count }),
-  /** Until the next `remote-attached`. `allowedMs` is the detection time, or the time for an announced restart. */
+  /**
+   * The daemon is silent, until the next `remote-attached`. `allowedMs` is the detection time, or the time for an
+   * announced restart.
+   */
   message("remote-silent", { ...session, silentMs: milliseconds, allowedMs: milliseconds }),
   /** The daemon answers at its newly configured address. */
   message("remote-moved", { ...session, address: text }),
@@ -56,6 +59,7 @@ export const remoteReportSchemas = [
 ] as const;
 
 export const leaseMessageSchemas = [
+  /** Asks a member to stop renewing the lease of a remote node that is being fenced. `lease-withheld` confirms it. */
   message("lease-withhold", { callId: count, viewNumber: count, remote: cibName, forMs: count }),
   message("lease-withheld", { callId: count, viewNumber: count }),
 ] as const;
@@ -72,7 +76,7 @@ export const serviceMessageSchemas = [
    */
   message("operations-under-way", {
     viewNumber: count,
-    /** Those without a result. For a recurring one, only the first result counts. */
+    /** The operations without a result. For a recurring operation, only the first result counts. */
     operations: Type.Array(operationSchema, { maxItems: MAX_UNDER_WAY }),
     /** The list goes on in the next message. */
     isContinued: onlyTrue,

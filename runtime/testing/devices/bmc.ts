@@ -133,6 +133,7 @@ export class FakeBmc {
     return [plainDatagram(Payload.OpenResponse, Uint8Array.from(response))];
   }
 
+  /** Answers RAKP message 1 of the key exchange. Status 0x0d is "unauthorized name", and 0x0a "unauthorized role". */
   #rakp2(request: Uint8Array): readonly Uint8Array[] {
     const refused = (status: number) => [
       plainDatagram(Payload.Rakp2, Uint8Array.from([0, status, 0, 0, ...this.#clientSession])),
@@ -162,6 +163,7 @@ export class FakeBmc {
     ];
   }
 
+  /** Answers RAKP message 3, which opens the session. Status 0x0f is "invalid integrity check value". */
   #rakp4(request: Uint8Array): readonly Uint8Array[] {
     if (request[1] !== 0) return [];
     const suite = this.#suite;
@@ -198,12 +200,15 @@ export class FakeBmc {
 
   /** Returns the completion code and the data. */
   #execute({ function: netFunction, command, data }: Command): readonly number[] {
+    // Application commands: Get System GUID, Set Session Privilege Level, Close Session.
     if (netFunction === 0x06 && command === 0x37) return [0, ...GUID];
     if (netFunction === 0x06 && command === 0x3b) return [0, data[0] ?? 0];
     if (netFunction === 0x06 && command === 0x3c) {
       this.isOpen = false;
       return [0];
     }
+
+    // Chassis commands: Get Chassis Status (1) and Chassis Control (2). 0xc1 means "invalid command".
     const refusal = this.#options.refusals?.shift();
     if (refusal !== undefined) return [refusal];
     if (command === 0x01) return [0, this.outlets.reportedPower(MACHINE) === "on" ? 0x21 : 0x20, 0, 0x40, 0];

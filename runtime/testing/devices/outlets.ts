@@ -21,6 +21,7 @@ export type Trouble = DeviceFaults;
 export class Outlets {
   faults: DeviceFaults = {};
   readonly #powers: Map<string, "on" | "off">;
+  /** The outlets that the device falsely reports as off. */
   readonly #claimed = new Set<string>();
   /** The commands that were accepted and not yet carried out, oldest first. */
   readonly #pending: { readonly name: string; readonly want: "on" | "off"; readonly isDue: () => boolean }[] = [];

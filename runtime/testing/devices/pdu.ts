@@ -127,6 +127,8 @@ export class FakePdu {
       const zeros = [numberItem(0), numberItem(0), numberItem(0)];
       return [this.#encode(number, item(Kind.Report, ...zeros, item(Tag.Sequence, variable)), keys)];
     };
+
+    // The usmStats counters of RFC 3414: 4 unknown engine, 3 unknown user, 1 unsupported level, 2 not in time window.
     if (id?.content.length === 0) return report(4);
     if (new TextDecoder().decode(name?.content) !== this.#user?.name) return report(3);
     if (((flags?.content[0] ?? 0) & 1) === 0) return report(1);

@@ -60,7 +60,7 @@ function afterDelay({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void
   else answer();
 }
 
-/** `hear` comes first: a released subclass of a fake device may override it. */
+/** Passes bytes to the device. The deprecated `hear` is preferred, because a user's subclass may still override it. */
 function respond(device: SocketDevice | ByteDevice, bytes: Uint8Array): readonly Uint8Array[] {
   return "hear" in device ? device.hear(bytes) : device.receive(bytes);
 }
