@@ -1,5 +1,5 @@
-// Limits the number of resources in a running cluster. The CIB holds a history for each resource on each node. If it
-// outgrew its size limit, results could no longer be recorded, so excess resources are rejected up front.
+// Limits the number of resources in a running cluster. The CIB holds a history for each resource on each node. If the
+// CIB outgrew its size limit, results could no longer be recorded, so excess resources are rejected up front.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
@@ -22,12 +22,18 @@ interface Size {
 /** The largest size measured: docs/performance.md. */
 const MEASURED: Size = { primitives: 10_000, bytes: 32 * 1024 * 1024 };
 const LIMIT: Size = { primitives: CIB_LIMITS.resources, bytes: MAX_CIB_BYTES };
-/** A probe or start on one node, plus a monitor. */
+/** The size of one resource's history on one node: a probe or start, plus a monitor. */
 const HISTORY_BYTES = 700;
-/** Resources times nodes. A smaller plan is finished before the planner thread has its copy of the CIB. */
+/**
+ * The number of resources times nodes from which a CIB counts as large. A smaller CIB is planned in less time than it
+ * takes to copy it to the planner thread.
+ */
 const LARGE_FROM = 1_200;
 
-/** Undefined unless the change adds resources, and leads to more than `size` allows. */
+/**
+ * Compares a change with `size`. If the change adds resources and exceeds it, returns the number of resources, the most
+ * that would fit, and the number of nodes. Otherwise undefined.
+ */
 function excessOver(size: Size, next: Element, previous: Element, members: number) {
   const configuration = childNamed(next, "configuration");
   const resources = childNamed(configuration, "resources");
@@ -35,15 +41,19 @@ function excessOver(size: Size, next: Element, previous: Element, members: numbe
   if (configuration === undefined || resources === before) return undefined;
   const count = primitivesIn(resources).length;
   if (count <= primitivesIn(before).length) return undefined;
+
+  // How many resources of the present average size fit, if each has this many histories.
   const mostWith = (histories: number) =>
     Math.min(size.primitives, Math.floor(size.bytes / (bytesOf(configuration) / count + histories * HISTORY_BYTES)));
 
-  // Connections are probed only on members, and nothing is probed in a bundle but its own resource.
+  // `probes` is the average number of nodes that probe a resource. Connections are probed only on members, and nothing
+  // is probed in a bundle but its own resource.
   const remotes = [...remoteNodes(next).values()].filter(({ kind }) => kind !== "bundle");
   const connections = remotes.filter(({ kind }) => kind === "remote").length;
   const probes = members + remotes.length * (1 - connections / count);
   if (count <= mostWith(1 + probes)) return undefined;
 
+  // If the configuration limits probes, count only one probe for each resource.
   const most = mostWith(1 + (probesEverywhere(next) ? probes : 1));
   return count <= most ? undefined : { count, most, nodes: members + remotes.length };
 }
@@ -59,7 +69,10 @@ export function overCapacity(next: Element, previous: Element, members: number):
   return `This change leads to ${excess.count} resources. A cluster of ${excess.nodes} nodes can run ${excess.most} of this size. ${remedy}`;
 }
 
-/** The error if a change exceeds a limit that a running configuration may be above already. */
+/**
+ * The error if a change exceeds the limit on resources or on parameters. A running configuration that is above a limit
+ * already is accepted, as long as it does not grow.
+ */
 export function exceededCapacity(next: Element, previous: Element, members: number): string | undefined {
   return overCapacity(next, previous, members) ?? excessParameters(next, previous);
 }
@@ -92,7 +105,7 @@ export function isLarge(cib: Element): boolean {
   return resources !== undefined && countPrimitives(resources) * nodes >= LARGE_FROM;
 }
 
-/** Otherwise only the scheduler could predict the number of histories. */
+/** True if every node probes every resource. Otherwise only the scheduler could predict the number of histories. */
 function probesEverywhere(cib: Element): boolean {
   if (!propertiesOf(cib, lastWritten(cib)).startupProbes) return false;
   const constraints = constraintsOf(cib);

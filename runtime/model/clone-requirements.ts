@@ -16,7 +16,7 @@ export interface Cloned {
   readonly primitive: ConfiguredResource;
 }
 
-/** By the id of the primitive. */
+/** The cloned primitives with their clones, by the id of the primitive. */
 export const clonedIn = cachedPerConfiguration((configuration): ReadonlyMap<string, Cloned> => {
   const clones = readResources(configuration, isClone);
   return new Map(
@@ -40,7 +40,7 @@ export function cloneMetaProblem({ clone, primitive }: Cloned, needed: CloneMeta
   return `${clone.id} lacks ${pairs.join(" and ")}, which ${agentOf(primitive)} needs to work correctly. Run "${command}".`;
 }
 
-/** `needs` is keyed by CLASS:PROVIDER:TYPE. */
+/** Describes each clone that lacks meta attributes which its agent needs. `needs` is keyed by CLASS:PROVIDER:TYPE. */
 export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyMap<string, CloneMeta>): string[] {
   if (needs.size === 0) return [];
   const cloned = [...clonedIn(configuration).values()];
@@ -48,8 +48,8 @@ export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyM
 }
 
 /**
- * The error if an exclusive agent could run as several instances. Without `clone-max` that includes a one-node cluster,
- * since nodes can be added.
+ * The error if a clone could run several instances of an exclusive agent: one that must run on only one node at a time.
+ * A clone without `clone-max` is refused even in a one-node cluster, since nodes can be added.
  * @param parameters with their defaults; one map for each node where rules make them differ
  */
 export function exclusiveProblem(
@@ -97,7 +97,7 @@ export function promotionProblem(id: string, agentClass: string, abilities?: Abi
   return `${because("its agent's metadata has no promote action")} If the metadata is incomplete, add a promote operation to "${id}".`;
 }
 
-/** Those that the configuration alone shows. */
+/** The promotion problems that the configuration alone shows, without the metadata of agents. */
 export function promotionProblems(configuration: Configuration): string[] {
   return [...promotablesIn(configuration).values()].flatMap(
     ({ id, config }) => promotionProblem(id, config.attributes["class"] ?? "ocf") ?? [],

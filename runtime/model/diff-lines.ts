@@ -21,7 +21,10 @@ export function diffLineText({ kind, place, text }: DiffLine): string {
   return `${SIGNS[kind]} ${[...place, text].join(" / ")}`;
 }
 
-/** `before` supplies the old values, and `all` are the changes that this one is among. Nothing is redacted. */
+/**
+ * Describes one change. `before` supplies the old values, and `all` is the whole difference that `change` is part of.
+ * Nothing is redacted.
+ */
 export function diffLine(change: CibChange, before: Element | undefined, all: readonly CibChange[]): DiffLine {
   const steps = change.path.map((step) => step.id ?? step.name);
   const place = steps.slice(0, -1);

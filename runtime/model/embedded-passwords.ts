@@ -14,10 +14,16 @@ interface Found {
 }
 
 const WORD = /[\w-]+/g;
+/** A word that matches this announces a secret value. Such a word is called a mark here. */
 const MARK = /pass|pwd|secret|token|credential|(?:api|auth|access|private)[_-]?key/i;
-/** After other marks, a number is a setting and a path names a file: `--token-ttl 3600`, `--password-file /etc/db`. */
+/**
+ * The marks whose value is always a password. After any other mark, a number is a setting and a path names a file:
+ * `--token-ttl 3600`, `--password-file /etc/db`.
+ */
 const PASSWORD = /pass(?:w(?:or)?d|phrase)$/i;
+/** What stands between a mark and its value: the closing quote of the name, blanks, and "=" or ":". */
 const SEPARATOR = /(\\?["'])?(\s*)(?:([=:])\s*)?/y;
+/** The start of a value that only says where the secret is stored: a secret reference, or (group 1) a path. */
 const ELSEWHERE = /["']?(?:cluster:|file:|env:|(\/))/y;
 /** A quote that opens before the name: `'DB_PASSWORD=x y'`. Searched within a bounded window. */
 const QUOTE_BEFORE = /(["'])[\w.=-]*$/;
@@ -66,6 +72,7 @@ function* logins(text: string): Generator<Found> {
     if (first < 1) continue;
     const [authority = ""] = url.split("/", 1);
     const colon = authority.indexOf(":");
+    // The "@" belongs to the path, and there is no login: `https://host:8080/@user`.
     const isHost = first > authority.length && (colon < 0 || /(?::\d+|[\]}])$/.test(authority));
     if (isHost) continue;
     const hasPassword = colon >= 0 && colon < first;
@@ -77,6 +84,7 @@ function* logins(text: string): Generator<Found> {
   }
 }
 
+/** The values that follow a mark, as in `--password x` or `token=x`. */
 function* markedValues(text: string): Generator<Found> {
   if (!MARK.test(text)) return;
 
@@ -93,6 +101,7 @@ function* markedValues(text: string): Generator<Found> {
     const start = end + separator.length;
     const isPassword = PASSWORD.test(name);
     const elsewhere = matchAt(ELSEWHERE, text, start);
+    // Skip references and paths. After a mark such as `password`, a leading "/" may be part of the password.
     if (elsewhere !== null && !(isPassword && elsewhere[1] !== undefined)) continue;
 
     const before = text.slice(Math.max(read, index - LONGEST_NAME), index);
@@ -126,7 +135,10 @@ function quoteTracker(text: string): (position: number) => string | undefined {
   };
 }
 
-/** An option marks the next word. Before a colon the mark must end the name: `token-service: stopped` has no secret. */
+/**
+ * Whether a mark announces a value, given the `sign` ("=" or ":") or blank after it. An option such as `--token`
+ * announces the next word. Before a colon, the mark must end the name: `token-service: stopped` has no secret.
+ */
 function marks(name: string, sign: string | undefined, hasBlank: boolean): boolean {
   if (name.startsWith("-")) return sign !== undefined || hasBlank;
   if (sign !== ":") return sign === "=";
@@ -157,7 +169,7 @@ function valueAt(text: string, start: number, syntax: Syntax): Found {
   const quote = syntax.openQuote ?? opening;
   const isClosed = written.length > opening.length && written.endsWith(quote);
   const inner = written.slice(opening.length, written.length - (isClosed ? quote.length : 0));
-  // Without quotes of its own, it may be the first of a list: `password=x&user=y`.
+  // An unquoted value may be the first of a list: `password=x&user=y`.
   const shortest = opening === "" ? word.split(/[\s"'&,;]/, 1) : [];
   const readings = [inner, word, ...shortest];
   return { start: start + opening.length, end: start + opening.length + inner.length, readings };

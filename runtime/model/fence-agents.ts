@@ -9,7 +9,10 @@ type Settings = Readonly<Record<string, string>>;
 /** Two names of one option; `plug` is the current one. Of two lines on stdin, the later one wins. */
 export const PLUG_PARAMETERS: readonly string[] = ["plug", "port"];
 
-/** A stored `fence_sbd` is never used, but stays valid: otherwise its cluster could be neither changed nor restored. */
+/**
+ * The advice for a device that uses `fence_sbd`. The agent is never called. A configuration that has it stays valid,
+ * because otherwise the cluster could be neither changed nor restored.
+ */
 export const SBD_ADVICE = {
   cause: 'fence_sbd is refused: it reads "off" as soon as its message is on the disk, while the node may still run.',
   fix: "Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK",
@@ -63,7 +66,10 @@ export interface PlugArgument {
   readonly isFixed: boolean;
 }
 
-/** Undefined if the agent takes no plug. `declared`: the parameters in its metadata. */
+/**
+ * The parameter in which an agent gets the plug, or undefined if it takes none. `declared`: the parameters in its
+ * metadata.
+ */
 export function plugArgument(settings: Settings, declared: readonly string[]): PlugArgument | undefined {
   // An undeclared `port` may be a TCP port; `plug` is understood even by agents that declare only `port`.
   const plugs = PLUG_PARAMETERS.filter((name) => name === "plug" || declared.includes(name));

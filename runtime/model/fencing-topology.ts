@@ -8,7 +8,7 @@ import { sameText } from "./values/text.ts";
 
 const TARGETS = ["target", "target-pattern", "target-attribute", "target-value"] as const;
 
-/** The matching topologies, each as its levels. Only the first applies. */
+/** The topologies that match a node, each as a list of its levels. Only the first applies. */
 export function topologiesFor(
   levels: readonly Element[],
   node: string,

@@ -15,7 +15,7 @@ export interface OrderCycle {
 
 const MAX_NAMED = 12;
 
-/** The strongly connected component of each vertex that has an edge, as one of its vertices. */
+/** Maps each vertex that has an edge to its strongly connected component, which one of its vertices represents. */
 function* componentsByVertex(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex>> {
   const components = new Map<Vertex, Vertex>();
   for (const members of componentsOf(
@@ -69,7 +69,9 @@ function* cyclicEdges(
   return { edges, components };
 }
 
-/** One cycle for each strongly connected component. `isMeant` selects the orderings that it may end with. */
+/**
+ * One cycle for each strongly connected component. `isMeant` selects the orderings that a reported cycle may end with.
+ */
 export function* orderCycles(
   configuration: Element,
   isMeant: (order: Element) => boolean = () => true,
@@ -90,8 +92,8 @@ export function* orderCycles(
 }
 
 /**
- * A cycle in the CIB `after` through an ordering that was on none `before`. A cycle that exists must not prevent other
- * changes.
+ * The first cycle that a change introduces: a cycle in the CIB `after` through an ordering that was on no cycle
+ * `before`. Existing cycles are ignored, so that they do not prevent other changes.
  */
 export function newCycle(before: Element, after: Element): OrderCycle | undefined {
   const [old = before, next = after] = [before, after].map((cib) => childNamed(cib, "configuration"));
@@ -103,7 +105,7 @@ export function cycleWarning({ text }: OrderCycle): string {
   return `Orders form a cycle: ${text} Remove one of these orders.`;
 }
 
-/** Cached, because every status needs it. */
+/** The warnings by <configuration>. Cached, because every status needs them. */
 const known = new WeakMap<Element, readonly string[]>();
 
 export function* cycleWarnings(configuration: Element): Steps<readonly string[]> {

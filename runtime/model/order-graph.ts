@@ -14,6 +14,7 @@ import { eachInSteps, type Steps } from "./steps.ts";
 import { parseScore } from "./values/score.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
+/** One action of one resource, such as the start of db. An edge leads to an action that waits for it. */
 export interface Vertex {
   /**
    * Such as `db` or `promote of db`. Undefined for the end of a group, and for the junction between the sides of an
@@ -32,8 +33,8 @@ export interface Edge {
 }
 
 /**
- * An action of a resource. Those of a group's members lie between its two ends; for other resources, the ends are the
- * same vertex.
+ * The vertices at which an action of a resource begins and ends. For a group, the actions of its members lie between
+ * the two. For any other resource, they are the same vertex.
  */
 interface Span {
   readonly begin: Vertex;
@@ -43,6 +44,7 @@ interface Span {
   readonly outer?: Span;
 }
 
+/** The resources on one side of an ordering, and their action. */
 interface Side {
   readonly ids: readonly string[];
   readonly action: string;
@@ -78,14 +80,15 @@ class Builder {
   /** In the order of the constraints that brought them. */
   readonly edges: Edge[] = [];
   readonly #configuration: Configuration;
-  /** By the id of a resource or of a member of its group. */
+  /** The top-level resource, by its own id or by the id of a member of its group. */
   readonly #topResources = new Map<string, Element>();
-  /** By the id of a primitive inside it. */
+  /** The clone, by the id of a primitive inside it. */
   readonly #clones = new Map<string, Element>();
   /** The members of tags, and the users of templates. */
   readonly #lists = new Map<string, string[]>();
   /** By action and id. */
   readonly #spans = new Map<string, Span>();
+  /** The top-level resources whose vertices exist. */
   readonly #added = new Set<Element>();
 
   constructor(configuration: Element) {
@@ -109,6 +112,7 @@ class Builder {
     const isBinding = isMandatory(order.attributes);
     const sets = childrenNamed(order, "resource_set").flatMap((set) => this.#configuration.input.resolve(set) ?? []);
 
+    // The plain form names two resources.
     if (sets.length === 0 && isBinding) {
       const { "first-action": action = "start" } = order.attributes;
       // With a tag or template, both sides are read as sets, each with its own default.
@@ -120,6 +124,7 @@ class Builder {
       if (isSymmetrical) this.#join(order, inverted(other), inverted(one));
     }
 
+    // The form with sets orders each set before the next.
     let previous: { readonly side: Side; readonly needsAll: boolean } | undefined;
     for (const set of sets) {
       const side = this.#side(childrenNamed(set, "resource_ref").map(idOf), set.attributes["action"] ?? "start");
@@ -134,6 +139,7 @@ class Builder {
     }
   }
 
+  /** Orders the members of a sequential set one after the other. */
   #addSequence(order: Element, { attributes }: Element, { ids, action }: Side): void {
     if (!isMandatory({ ...order.attributes, ...attributes }) || !isTrue(attributes["sequential"] ?? "true")) return;
     const isSymmetrical = isTrue(attributes["symmetrical"] ?? order.attributes["symmetrical"] ?? "true");

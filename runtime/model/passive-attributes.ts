@@ -29,7 +29,7 @@ export function isReferredTo(name: string, cib: Element): boolean {
   });
 }
 
-/** Takes an <nvpair> among the transient attributes. */
+/** True if a transient <nvpair> is passive, and the configuration does not name it. */
 export function isPassiveAttribute({ attributes: { name = "" } }: Element, cib: Element): boolean {
   return isBookkeeping(name) && !isReferredTo(name.toLowerCase(), cib);
 }
@@ -40,7 +40,10 @@ export function hasPassiveAttributes(state: Element, cib: Element): boolean {
   return sets.some((set) => set.children.some((pair) => isPassiveAttribute(pair, cib)));
 }
 
-/** Removes those attributes, and the sets that become empty. */
+/**
+ * Removes the passive attributes that the configuration does not name from a <node_state>, and the sets that become
+ * empty.
+ */
 export function withoutPassiveAttributes(state: Element, cib: Element): Element {
   const pruned = (part: Element): Element[] => {
     if (part.name === "nvpair") return isPassiveAttribute(part, cib) ? [] : [part];

@@ -1,7 +1,8 @@
-// Node attributes that a rule needs and that a just started resource has yet to set, such as the first result of a
-// ping.
+// Finds the pending node attributes: those that a location rule reads, and that a resource which has just started has
+// yet to set, such as the first result of a ping.
 //
-// The coordinator holds a dampened value in memory until it writes it, so this is inferred from the CIB.
+// The coordinator holds a dampened value in memory until it writes it, so a pending attribute can only be inferred from
+// the start times in the CIB.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
@@ -22,12 +23,16 @@ const MARGIN_MS = 15_000;
 export interface PendingAttribute {
   readonly name: string;
   /**
-   * The resource whose parameters name it. Absent: no node has it, and any of the just started resources may set it.
+   * The resource whose parameters name the attribute. Absent if no node has the attribute yet, and any resource that
+   * has just started may set it.
    */
   readonly source?: string;
 }
 
-/** An attribute that is still missing after its dampening and a margin is no longer pending. */
+/**
+ * The attributes that are pending at `moment`. An attribute stops being pending if it is still missing after its
+ * dampening and a margin.
+ */
 export function pendingAttributes(cib: Element, moment: Moment): PendingAttribute[] {
   const configuration = configurationAt(cib, moment);
   const names = attributesInRules(configuration);
@@ -70,6 +75,7 @@ const attributesInRules = cachedPerConfiguration(({ element }): readonly string[
   return [...new Set(names)].filter((name) => !name.startsWith("#"));
 });
 
+/** A resource that may set a node attribute. `attribute` is its name, if the parameters tell. */
 interface Source {
   readonly id: string;
   readonly attribute: string | undefined;
@@ -92,7 +98,10 @@ const sourcesIn = cachedPerConfiguration((configuration: Configuration): Readonl
   return new Map(sources.map((source) => [source.id, source]));
 });
 
-/** A probe that found the resource running counts as a start. */
+/**
+ * Whether a resource's history on a node shows that it became active at `epochMs` or later. A probe that found the
+ * resource running counts as a start.
+ */
 function hasStartedSince(history: Element, epochMs: number): boolean {
   return history.children.some((entry) => {
     const { attributes } = entry;

@@ -12,7 +12,7 @@ interface KindRow {
   readonly prefixes: readonly [string, ...string[]];
   /** The label of its calls in the status; transports are not called. */
   readonly call?: string;
-  /** Required and optional functions. A group is implemented entirely or not at all. */
+  /** The functions that a plugin must and may implement. Those of a group are implemented all or not at all. */
   readonly required: readonly string[];
   readonly optional: readonly string[];
   readonly groups: Readonly<Record<string, readonly string[]>>;

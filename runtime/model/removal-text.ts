@@ -8,7 +8,7 @@ import { memoize } from "../kernel/objects.ts";
 import { idOf, isComment } from "./cib/elements.ts";
 import { isResource } from "./cib/resources.ts";
 
-/** By the section, or else by the set, that holds the option. */
+/** What an option is called, by the name of the section, or else of the set, that holds it. */
 const OPTION_NOUNS: Readonly<Record<string, string>> = {
   rsc_defaults: "resource default",
   op_defaults: "operation default",
@@ -43,7 +43,9 @@ const NOUNS: Readonly<Record<string, string>> = {
   rsc_ticket: "constraint",
 };
 
-/** What a whole change adds. An element that it removes in one place may be among that. */
+/**
+ * Indexes everything that a change creates, so that an element which is only moved or renamed is not reported as lost.
+ */
 const additionsOf = memoize((changes: readonly CibChange[]) => {
   const created = changes.flatMap((change) => (change.operation === "create" ? change : []));
   return {
@@ -52,20 +54,28 @@ const additionsOf = memoize((changes: readonly CibChange[]) => {
   };
 });
 
+/** Something that a removal can lose. `phrase` names it, as in "parameter ip". */
 interface Part {
   readonly phrase: string;
-  /** The resource, node or alert that has it. A resource has none, because it may change its group. */
+  /**
+   * The id of the resource, node or alert that has the part. Empty for a resource, because that may change its group.
+   */
   readonly owner: string;
 }
 
 const keyOf = ({ owner, phrase }: Part): string => `${owner} ${phrase}`;
 
-/** A rename keeps the ids of all that a resource contains. */
+/**
+ * A key that is equal for a resource before and after a rename, which keeps the ids of all that the resource contains.
+ */
 function contentKey({ name, attributes: { id: _, ...others }, children }: Element): string {
   return JSON.stringify([name, others, children.map(idOf)]);
 }
 
-/** Undefined if nothing with an effect is lost. `path` leads to the element, and `changes` are all of the change. */
+/**
+ * Describes the removal of `gone`, or returns undefined if nothing with an effect is lost. `path` leads to the element,
+ * and `changes` is the whole change that removes it.
+ */
 export function removalText(gone: Element, path: CibPath, changes: readonly CibChange[]): string | undefined {
   const { keys, byContent } = additionsOf(changes);
   const successor = isResource(gone) ? byContent.get(contentKey(gone)) : undefined;
@@ -75,7 +85,7 @@ export function removalText(gone: Element, path: CibPath, changes: readonly CibC
   return lost.length === 0 ? undefined : `removes ${lost.map(({ phrase }) => `the ${phrase}`).join(", ")}`;
 }
 
-/** The outermost elements that have a name in words, and all resources. */
+/** The parts to name for an element: the outermost elements in it that `nounPhrase` can name, and all resources. */
 function partsOf(element: Element, path: CibPath): Part[] {
   const phrase = nounPhrase(
     element,

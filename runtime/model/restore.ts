@@ -1,5 +1,6 @@
-// Builds the store for `systole restore`: the backup's configuration and history, with the newest known safety state.
-// The store has no vote until it takes part in founding an era (runtime/kernel/quorum/eras.md).
+// Builds the store that `systole restore` writes: the backup's configuration and history, with the newest known safety
+// state (the records that must never be rolled back: records/safety-state.ts). The restored node has no vote until it
+// takes part in founding an era, a new period of the log (runtime/kernel/quorum/eras.md).
 
 import { assert } from "../kernel/assert.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
@@ -31,9 +32,9 @@ import {
 const VOTERS = "systole-voters";
 
 /**
- * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup,
- * its safety state stays. `nodes` is the list in the configuration file. The members of the backup's last view are left
- * out: nobody waits for machines that may not exist any more.
+ * The restored store. `present` is the store that is replaced, if the node has a readable one. If `present` is at least
+ * as new as the backup, its safety state is kept. `nodes` is the list in the configuration file. The members of the
+ * backup's last view are left out, so that no node waits for machines that may not exist any more.
  */
 export function restoredSnapshot(
   backup: LogSnapshot,
@@ -49,14 +50,16 @@ export function restoredSnapshot(
   const edited = applyEdits(cib, [...memberEdits(cib, nodes), ...(eras.length > 0 ? [erasEdit(cib, eras)] : [])]);
   assert(edited.ok, "the records of a restore do not fit the configuration");
 
-  // Among restored nodes, the one with the newest store must win: a fenced node does not know its own cut-off record.
+  // Take `adoptedPrimary` from the newer store, so that the restored node with the newest store wins. That matters
+  // because a fenced node does not have the record that says it was cut off from its storage.
   const { adoptedPrimary } = (isNewer ? present : backup).position;
   const unpromised = { promisedPrimary: 0, promisedMembers: [], intact: false, empty: false };
   return withChange({ ...backup, position: { ...backup.position, adoptedPrimary, ...unpromised } }, edited.cib);
 }
 
+/** The backup with the safety state, the DRBD fence constraints and the agents' values of a newer CIB. */
 function withStateOf(backup: Element, newer: Element): Element {
-  // The settings are the backup's, so they are as active as they were then.
+  // The settings come from the backup, so their activation records (records/activation.ts) come from there too.
   const kept = keepSafetyState(backup, newer, ({ kind }) => kind === ACTIVATION).cib;
   return keepAgentValues(keepDrbdFences(withoutNeverRun(kept), newer).cib, newer, undefined).cib;
 }
@@ -81,7 +84,10 @@ function memberEdits(cib: Element, file: NodeList): CibEdit[] {
   return [...edits, clusterRecordEdit(cib, VOTERS, voters.join(" "))];
 }
 
-/** Without the changes that were under way: an unstarted node may have started since, and an address changed. */
+/**
+ * The roster with these nodes, and without the changes that were under way at the time of the backup. Since then, an
+ * unstarted node may have started, and an address may have changed.
+ */
 function settledRoster({ pendingLinks: _pending, formerLinks: _former, ...roster }: Roster, nodes: NodeList): Roster {
   return {
     ...roster,
@@ -95,8 +101,8 @@ function settledRoster({ pendingLinks: _pending, formerLinks: _former, ...roster
 }
 
 /**
- * Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and
- * on tokens.
+ * The backup for a node that has no newer store. Of the backup's safety state, only the kinds marked `fromBackup` stay.
+ * The node's `older` store, if any, adds its restrictions: token revocations, and records about nodes.
  */
 function forNewCluster(backup: Element, older: Element | undefined): Element {
   const { cib } = keepSafetyState(backup, withChildren(backup, []), ({ kind }) => kind.fromBackup === true);
@@ -108,8 +114,8 @@ function forNewCluster(backup: Element, older: Element | undefined): Element {
 }
 
 /**
- * Logs the difference from the backup. No primary view made it, so it has primary number 0 and never matches another
- * node's entry.
+ * Appends a log entry for the difference between the backup and `changed`. No primary view made the entry, so it has
+ * primary number 0 and never matches another node's entry.
  */
 function withChange(snapshot: LogSnapshot, changed: Element): LogSnapshot {
   if (sameElement(changed, snapshot.cib) && snapshot.position.index > 0) return snapshot;

@@ -24,15 +24,19 @@ const EMBEDDED_REFERENCE = /[^\w-]secret:(?:cluster:\w|file:\/|env:\w)/;
 /** The value that Pacemaker's `cibsecret` leaves in the CIB. */
 export const PACEMAKER_SECRET = "lrm://";
 
-/** Shorter values, and these keywords, also occur in harmless text: `passive=true`. */
+/** Values shorter than this, and the keywords below, also occur in harmless text: `passive=true`. */
 const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
-/** Webhooks carry their key in the path. */
+/** A URL, as scheme, host and the rest. The rest is secret, because webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
+/** The attributes of <podman> and <docker> that hold a command line. */
 const ENGINE_ARGUMENTS = ["options", "run-command"];
 
-/** What sdk/quoted-output.ts writes. A quote that was truncated, or is of an earlier release, ends with the line. */
+/**
+ * Matches the output of a service as sdk/quoted-output.ts quotes it. A quote that was truncated, or that an earlier
+ * release wrote, ends with the line.
+ */
 const QUOTED_OUTPUT = /its last output: (?:`(?:(?!its last output: )[^`\n])*`|.*)/g;
 
 /** Removes the quoted output of services. It may hold personal data, and secrets that nothing marks. */
@@ -80,8 +84,8 @@ function secretsInKeptState(text: string, names: ReadonlySet<string>): string[] 
 }
 
 /**
- * Hides the values of all attributes: only the coordinator needs them, and the record outlives the agents that declare
- * some of them secret.
+ * Redacts the record of a cleanly stopped node (records/kept-state.ts). It hides the values of all attributes: only the
+ * coordinator needs them, and the record outlives the agents that declare some of them secret.
  */
 function redactKeptState(text: string): string {
   const kept = parseKeptState(text);
@@ -102,12 +106,12 @@ export function secretsInEngine(attributes: Element["attributes"]): string[] {
   return ENGINE_ARGUMENTS.flatMap((name) => embeddedPasswords(attributes[name] ?? ""));
 }
 
-/** Whether parameters of the same agent can be defined elsewhere. */
+/** Whether a resource may share its parameters with another element: it is a template, or contains an id-ref. */
 export function isShared({ name, attributes, children }: Element): boolean {
   return name === "template" || attributes["id-ref"] !== undefined || children.some(isShared);
 }
 
-/** Of all sets below an element, whatever their rules. */
+/** The parameter names in all sets below an element, whatever their rules. */
 export function parameterNames({ name, children }: Element): string[] {
   if (name === "instance_attributes") return children.map(({ attributes }) => attributes["name"] ?? "");
   return children.flatMap(parameterNames);
@@ -117,6 +121,7 @@ export function parameterNames({ name, children }: Element): string[] {
 export interface CibRedactor {
   /** The secrets removed from the configuration. */
   readonly secrets: readonly string[];
+  /** Returns the redacted copy of a CIB. */
   readonly shown: (cib: Element) => Element;
 }
 
@@ -130,7 +135,7 @@ export function createCibRedactor(
   const redacted = withoutValues(configuration, names, found);
   const changed = changedResources(configuration, redacted);
   const ids = new Set((childNamed(configuration, "resources")?.children ?? []).flatMap(primitiveIds));
-  // The scheduler needs these: promotion scores and fail counts.
+  // Promotion scores and fail counts are not redacted, whatever their names, because the scheduler needs them.
   const isState = (name: string): boolean => ids.has(baseId(resourceOfAttribute(name) ?? ""));
   const clean = memoize((each: Element) =>
     withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanText),
@@ -145,8 +150,8 @@ export function createCibRedactor(
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 
 /**
- * Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. The console's tokens are
- * left out whole.
+ * Redacts the secret values below `top`, and adds them to `found`. Among nvpairs, only instance attributes can be
+ * secret. The web console's tokens are left out entirely. `isState` selects transient attributes that are not secret.
  */
 function withoutValues(
   top: Element,
@@ -226,7 +231,10 @@ function hasReferences({ attributes, children }: Element): boolean {
   return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(hasReferences);
 }
 
-/** Keeps the secure digest if it excludes all redacted parameters; the scheduler then compares that one. */
+/**
+ * Redacts the digests in the histories of resources with redacted parameters. An entry keeps `op-secure-digest` if that
+ * excludes all those parameters, and the scheduler then compares this digest.
+ */
 function withoutDigests(
   top: Element,
   changed: ReadonlyMap<string, ReadonlySet<string>>,

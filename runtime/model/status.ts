@@ -109,7 +109,7 @@ export function* statusSteps(
   const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
 
   const coordinator = coordinatorName(cib, quorumState, nodes);
-  // The watchdogs are the device of a cluster that has only the property.
+  // If watchdogs fence only through the property, they count as one fence device.
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, {
@@ -183,7 +183,10 @@ function* readHistories(
   return histories;
 }
 
-/** A node that left cleanly is not fenced if all resources active there are unmanaged. */
+/**
+ * Sets `leftRunning` for a member that has left cleanly while services were active there. Such a node is not fenced if
+ * all those services are unmanaged, or must keep running for a guest (cib/guest-holds.ts).
+ */
 function withLeftRunning(
   node: NodeFacts,
   histories: readonly ResourceOnNode[],
@@ -210,8 +213,9 @@ function withLeftRunning(
 }
 
 /**
- * Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node
- * becomes unclean. Services that were left running stay, also without fencing, and so do probes that could not tell.
+ * Marks an offline member as unclean if its history still shows an active service: a fence would have cleared that
+ * history. Drops the histories of the other offline members, except those of services that were left running (also
+ * without fencing) and those of probes that could not tell.
  */
 function markUncleanNodes(
   nodes: readonly NodeFacts[],

@@ -29,8 +29,8 @@ export const UNFENCED_PAIR = `Fencing is disabled, so nothing fails over between
 export const UNFENCED_REMARK = "Unfenced mode: a node that is alone runs all services, also in a partition.";
 
 /**
- * For an import: what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose
- * votes are configured elsewhere.
+ * The warning for an imported two-node cluster: what happens when a node is lost, and how to get failover. Pass
+ * `remedy` if the cluster's votes are not configured in the nodes' files.
  */
 export function noFailoverText(hasTieBreaker: boolean, remedy = FILE_REMEDY): string {
   if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
@@ -42,8 +42,9 @@ function warning(text: string): Diagnostic {
 }
 
 /**
- * For two nodes without an arbiter or a quorum device, unless each can take over. `view` brings the votes of the
- * backend's cluster engine. `isFencingDisabled` and `quorum.unfenced` come from the CIB, where it is known.
+ * Warns if a cluster has two nodes, neither an arbiter nor a quorum device, and a node that could not take over from
+ * the other. `view` supplies the votes of the backend's cluster engine. `isFencingDisabled` and `quorum.unfenced` come
+ * from the CIB, if the caller has one.
  */
 export function twoNodesProblems(
   config: {
@@ -57,6 +58,7 @@ export function twoNodesProblems(
   if (nodes.length !== 2 || rules.mode === "arbiter" || deviceVotes !== undefined) return [];
   if (rules.unfenced === true) return [];
 
+  // The nodes that have quorum alone: both, one or none.
   const [first, second] = nodes.filter(({ id }) => holdsQuorumAlone(rules, [id]));
   if (second !== undefined)
     return config.isFencingDisabled && !rules.acceptLoss
@@ -69,8 +71,8 @@ export function twoNodesProblems(
 }
 
 /**
- * For a file. It has no quorum settings, so it cannot show whether two nodes fail over: only that it relies on
- * no-quorum-policy=ignore.
+ * Warns if a CIB file relies on no-quorum-policy=ignore. Such a file has no quorum settings, so it cannot show whether
+ * two nodes fail over.
  */
 export function quorumProblemsOfFile(configuration: Element): Diagnostic[] {
   const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");

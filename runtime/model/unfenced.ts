@@ -1,5 +1,5 @@
-// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in
-// runtime/kernel/quorum/README.md.
+// The unfenced mode, in which every partition runs the services and no node is fenced: which configurations the mode
+// allows, and the edits that switch it on and off. The reasons are in runtime/kernel/quorum/README.md.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";
@@ -48,8 +48,8 @@ function connectedNodes(cib: Element): string[] {
 }
 
 /**
- * What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the
- * mode. What `previous` had in the same mode is tolerated, so that it can be repaired step by step.
+ * The reason why a configuration does not fit the unfenced mode. Undefined if it fits, or if the mode is off. An
+ * obstacle that `previous` had in the same mode is tolerated, so that it can be repaired step by step.
  */
 export function unfencedObstacle(cib: Element, previous?: Element): string | undefined {
   const mode = unfencedMode(cib);
@@ -76,7 +76,7 @@ export function unfencedObstacle(cib: Element, previous?: Element): string | und
   return `${formatStateful(stateful)} If that does no harm, set the meta attribute ${STATELESS}=true. Otherwise use fencing, or accept the risk: systole cluster unfenced on --force`;
 }
 
-/** For the status of a cluster that was forced to take such resources. */
+/** The status warning for stateful resources in the unfenced mode, as after `--force`. */
 export function statefulWarnings(cib: Element): string[] {
   const stateful = unfencedMode(cib) === "off" ? [] : statefulResources(cib);
   return stateful.length === 0 ? [] : [formatStateful(stateful)];
@@ -88,8 +88,8 @@ export function formatStateful(ids: readonly string[]): string {
 }
 
 /**
- * Switches the mode. The coordinator checks the result (`unfencedObstacle`). `force`: it takes any resource, also
- * later.
+ * Switches the mode on or off. The coordinator checks the result (`unfencedObstacle`). With `force`, the mode allows
+ * stateful resources, also those that are added later.
  */
 export function unfencedEdits(cib: Element, wanted: boolean, { force = false } = {}): EditResult {
   return wanted ? onEdits(cib, force) : offEdits(cib);

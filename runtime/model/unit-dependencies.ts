@@ -13,9 +13,9 @@ import { primitivesById } from "./records/preflight.ts";
 
 /** What systemd says about the unit of a resource and its parts. */
 export interface UnitRelations {
-  /** The units that their start brings up. */
+  /** The units that systemd starts together with this unit or its parts. */
   readonly pulledIn: readonly string[];
-  /** The loaded units whose start brings them up. */
+  /** The loaded units whose start also starts this unit or its parts. */
   readonly pulledBy: readonly string[];
 }
 
@@ -26,6 +26,10 @@ function unitOfResource(resource: ConfiguredResource, configuration: Configurati
   return name && unitOf(name);
 }
 
+/**
+ * A warning for each resource whose unit starts the unit of `id`, or is started by it, without a matching colocation
+ * and ordering. Each warning has the command that adds the missing constraints.
+ */
 export function untiedUnits(cib: Element, id: string, { pulledIn, pulledBy }: UnitRelations, moment: Moment) {
   const configuration = configurationAt(cib, moment);
   const primitives = primitivesById(configuration);
@@ -43,7 +47,7 @@ export function untiedUnits(cib: Element, id: string, { pulledIn, pulledBy }: Un
   });
 
   return pairs.flatMap(([dependent, dependency]) => {
-    // Constraints in this direction would close a cycle.
+    // Skip the pair if it has constraints in the opposite direction, because new ones would close a cycle.
     if (follows(dependency, dependent, "anchors") || follows(dependency, dependent, "predecessors")) return [];
 
     const [later, first] = [targetOf(dependent), targetOf(dependency)];

@@ -1,7 +1,8 @@
 // Validates a CIB before it is accepted from outside. It reports all problems, each with element, id, path, cause and
 // remedy. One error rejects the whole document.
 //
-//   survey (grammar, values, ids) -> references -> rules -> options        each linear in the size of the document
+// The phases are: survey (grammar, values, ids), references, rules, options. Each is linear in the size of the
+// document.
 //
 // The status section belongs to the cluster and is not validated; the reader only bounds its size.
 

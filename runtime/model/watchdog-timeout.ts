@@ -1,4 +1,5 @@
-// Finds a `stonith-watchdog-timeout` that leaves too short a lease, so that no node would arm its watchdog.
+// Finds a `stonith-watchdog-timeout` that is too short for a node's other timeouts. The lease (the time for which a
+// node may run services without renewal) would then be so short that no node would arm its watchdog.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { leastTotalMs } from "../kernel/watchdog/types.ts";
@@ -19,7 +20,10 @@ export interface Shortfall {
   readonly cause: string;
 }
 
-/** Undefined if the timeout is long enough. A driver may need more, which shows only when it is armed. */
+/**
+ * Why a timeout of `totalMs` is too short, and how long it must be. Undefined if it is long enough. A watchdog driver
+ * may need more, which shows only when it is armed.
+ */
 export function shortfallOf(totalMs: number, { detectionTimeoutMs, watchdog }: WatchdogTiming): Shortfall | undefined {
   const leastMs = (fromMs: number) => leastTotalMs(fromMs, detectionTimeoutMs, watchdog?.timeoutMs);
   if (leastMs(totalMs) === totalMs) return undefined;
@@ -31,7 +35,9 @@ export function shortfallOf(totalMs: number, { detectionTimeoutMs, watchdog }: W
   };
 }
 
-/** With a negative value, each node chooses a time that is long enough. */
+/**
+ * Warns if the configured timeout is too short. A negative value never is, because each node then chooses its own time.
+ */
 export function watchdogTimeoutProblems(cib: Element, moment: Moment, timing: WatchdogTiming): Diagnostic[] {
   const use = watchdogUse(cib, moment);
   const shortfall = use === undefined || use.isDerived ? undefined : shortfallOf(use.totalMs, timing);

@@ -13,16 +13,17 @@ import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-re
 
 /** The type of the fence device that represents the watchdogs of all nodes. */
 export const WATCHDOG = "systole:watchdog";
-/** The device id if only the property is set, as in Pacemaker. */
+/** The id of the fence device if only the property `stonith-watchdog-timeout` is set, as in Pacemaker. */
 export const IMPLICIT_WATCHDOG = "watchdog";
 /** Pacemaker's agent that only names the nodes which the property applies to. */
 export const PACEMAKER_WATCHDOG = "fence_watchdog";
 const DEFAULT_MS = 15_000;
 
-/** With these, a node without quorum stops its services by itself. */
+/** With these values of no-quorum-policy, a node without quorum stops its services by itself. */
 const STOPPING_POLICIES = ["stop", "fence"];
 
 export interface WatchdogUse {
+  /** The time after which a lost node counts as fenced. */
   readonly totalMs: number;
   /** The property is negative: a node with a slow watchdog promises a longer time than `totalMs`. */
   readonly isDerived: boolean;
@@ -87,7 +88,7 @@ export function isSamePromise(one: WatchdogPromise | undefined, other: WatchdogP
   return one?.totalMs === other?.totalMs && one?.disk === other?.disk;
 }
 
-/** Marks the ids of a node's requests about its own promise. */
+/** Part of the id of each request in which a node changes its own promise. services/guard.ts recognises it by this. */
 export const OWN_REQUEST = ":watchdog:";
 
 /** Explains that a node cannot be fenced by its watchdog. */

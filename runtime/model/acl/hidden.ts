@@ -33,7 +33,10 @@ export function withHiddenParts(rights: Rights, wanted: Element): Element | unde
   return { name: wanted.name, attributes, children };
 }
 
-/** With two pairs of one name, the hidden one could stay in effect, or be overridden. */
+/**
+ * Whether `wanted` adds an option whose name a hidden pair has. Of two pairs with one name, the hidden pair could stay
+ * in effect, or be overridden.
+ */
 function repeatsHiddenOption(whole: Element, view: Element, wanted: Element): boolean {
   const stored = new Set(optionKeys(whole));
   const shown = new Set(optionKeys(view));
@@ -48,7 +51,10 @@ function optionKeys({ children }: Element): string[] {
   );
 }
 
-/** The visible children by key, and the hidden ones by the key of the nearest earlier sibling that is `kept`. */
+/**
+ * Splits the children into the visible ones, by sibling key, and the hidden ones. Each hidden child is filed under the
+ * key of its nearest earlier sibling that is in `kept`, so that it returns to the same position.
+ */
 function splitChildren({ children }: Rights, kept: ReadonlySet<string>) {
   const visible = children.filter((child) => child.view() !== undefined);
   const keys = siblingKeys(visible.map(({ element }) => element));

@@ -1,4 +1,5 @@
-// Which operation histories a status needs. Without its history, a resource that runs looks stopped.
+// Finds the operation histories that a user with ACLs must be able to read. Without its history, a resource that runs
+// looks stopped in the status.
 
 import { type Element, sameElement } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";

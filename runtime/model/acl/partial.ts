@@ -3,7 +3,10 @@
 
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 
-/** On <status>, which no file that is applied brings back into the cluster. */
+/**
+ * The attribute that marks a partial view. It is on <status>, so that applying a saved view does not bring it into the
+ * cluster.
+ */
 const MARK = "systole-partial";
 
 export const PLAN_UNKNOWN =

@@ -1,8 +1,9 @@
-// Decides whether a change lets a privileged setting reach a new place. Only a user who may write the whole CIB may make
-// such a change.
+// Decides whether a change lets a privileged setting reach a new place. A setting is privileged if it makes a node act
+// as root or with extra rights, as a secret reference does. Only a user who may write the whole CIB may make such a
+// change.
 //
-// The comparison is of what each resource and alert receives, not of the edits: an id-ref, a template or a parent can
-// pass a setting on without any write to it.
+// The check compares the settings that each receiver (a resource, an alert or a recipient) gets, not the edits: an
+// id-ref, a template or a parent can pass a setting on without any write to it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
@@ -14,9 +15,9 @@ const SETS = /^(instance_attributes|meta_attributes|utilization|cluster_property
 
 export interface PrivilegedKind {
   readonly isPrivileged: (name: string, value: string) => boolean;
-  /** Whether another value of the same name must stay, because it may keep the privileged one out of effect. */
+  /** Whether another value of the same name may keep the privileged value out of effect, and so must not be removed. */
   readonly isOverride: (value: string) => boolean;
-  /** Resources also receive it from <rsc_defaults>. */
+  /** Resources also receive such a setting from <rsc_defaults>. */
   readonly inheritsDefaults: boolean;
 }
 
@@ -37,7 +38,10 @@ interface Use {
   readonly overrides: readonly string[];
 }
 
-/** Both are whole CIBs without redaction. `after` need not be valid. */
+/**
+ * Whether a receiver in `after` gets a privileged setting that it did not get in `before`, or loses an override of one.
+ * Both are whole CIBs without redaction. `after` need not be valid.
+ */
 export function spreads(kind: PrivilegedKind, before: Element, after: Element): boolean {
   const [present, wanted] = [before, after].map((cib) => childNamed(cib, "configuration"));
   if (wanted === undefined || wanted === present || !occursIn(wanted, kind)) return false;
@@ -60,7 +64,7 @@ function occursIn({ attributes, children }: Element, kind: PrivilegedKind): bool
   );
 }
 
-/** A receiver has its own settings, and those of the receivers around it. */
+/** Whether a nested element is a receiver. It gets its own settings, and those of the receivers around it. */
 function isReceiver(part: Element): boolean {
   return isResource(part) || part.name === "recipient";
 }
@@ -111,7 +115,10 @@ function* usesAmong(settings: readonly Setting[], receiver: string, kind: Privil
   }
 }
 
-/** The ids of sets, pairs and operations do not count, because a configuration that is applied may renew them. */
+/**
+ * The settings within an element, apart from those of inner receivers. The ids of sets, pairs and operations are left
+ * out, because applying a configuration may replace them.
+ */
 function settingsOf(part: Element, scope: string, resolve: Resolver, isInOperations = false): Setting[] {
   if (SETS.test(part.name)) return pairsOf(resolve(part) ?? part, scope, resolve);
 

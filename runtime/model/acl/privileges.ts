@@ -1,5 +1,5 @@
-// What a user's rules mean for one CIB: for edits, and for the requests and views that Pacemaker's ACLs do not
-// describe.
+// Answers what a user with ACLs may read and do in one CIB. It judges edits, and also the requests and views that
+// Pacemaker's ACLs do not describe.
 
 import { applyEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
@@ -47,7 +47,10 @@ export class Privileges {
     return this.#rights.view() !== undefined;
   }
 
-  /** A denial that matches nothing now may match in the history, so none is allowed. */
+  /**
+   * Whether the user may read everything. Any deny rule makes this false: a rule that matches nothing now may match an
+   * earlier version in the history.
+   */
   get readsAll(): boolean {
     return this.#rights.inherited !== undefined && this.readsSomething && !this.hasDenial;
   }
@@ -61,7 +64,10 @@ export class Privileges {
     return !this.#rights.isAllReadable;
   }
 
-  /** Who may define a resource can run programs as root, so nothing is gained by a redaction. */
+  /**
+   * Whether the user gets secrets unredacted. That holds for a user who may define a resource: such a user can run
+   * programs as root, so a redaction would protect nothing.
+   */
   get readsSecrets(): boolean {
     const defines = (rights: Rights): boolean =>
       /^(resources|group|clone|master|bundle|primitive|template)$/.test(rights.element.name) &&
@@ -74,7 +80,7 @@ export class Privileges {
     return this.readsAll && this.#rights.isAllWritable;
   }
 
-  /** The attributes of <cib> and of all nodes, without which no status can be derived. */
+  /** Whether the user may read the attributes of <cib> and of all nodes, without which no status can be derived. */
   get readsMembership(): boolean {
     const lists = [this.#rights.child("configuration")?.child("nodes"), this.#rights.child("status")];
     const nodes = lists.flatMap((list) => (list === undefined ? [] : [list, ...list.children]));
@@ -83,10 +89,11 @@ export class Privileges {
   }
 
   /**
-   * The status changes at any time, and no request can be tied to its version. So the rules must allow all of it,
-   * whatever it holds.
+   * Whether the user may write the status section. It changes at any time, and no request can be tied to its version.
+   * So the rules must allow all of it, whatever it holds.
    */
   get writesStatus(): boolean {
+    // A rule cannot match within the status if it names only the root, or an element that only the configuration has.
     const isOutside = ({ paths }: Rule): boolean =>
       paths?.every(
         (steps) =>
@@ -104,18 +111,21 @@ export class Privileges {
     return (cib === this.cib ? this.#rights : rightsIn(cib, this.rules)).view() ?? element("cib");
   }
 
-  /** The view for a client, which must know that it cannot plan with it. */
+  /** The view for a client. It is marked if it is partial, because the client cannot plan with it then. */
   markedView(cib: Element): Element {
     return this.isPartial ? markedPartial(this.view(cib)) : this.view(cib);
   }
 
   /** Whether the user can read the resource and its history. */
   sees(resource: string): boolean {
-    // Of a fence device, the role of a tag shows only the name and the state.
+    // A tag's role (tag-role.ts) shows only the name and the state of a fence device. `inherited` is undefined then.
     return this.#resource(resource)?.inherited !== undefined && !this.mentionsHidden(baseId(resource));
   }
 
-  /** A hidden group, clone or bundle stays in the view, with its id alone, if it encloses something readable. */
+  /**
+   * True for a group, clone or bundle that the user may not read. It stays in the view, with its id alone, if it
+   * encloses something readable.
+   */
   seesOnlyMembers({ id, kind }: Pick<ResourceStatus, "id" | "kind">): boolean {
     return kind !== "primitive" && this.#resource(id) === undefined;
   }
@@ -142,8 +152,8 @@ export class Privileges {
   }
 
   /**
-   * The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules
-   * allow it. `redacted`: the <configuration> from which the view was made, if the user does not read secrets.
+   * Takes edits that were made for the user's view. Returns the edits that have the same effect on the whole CIB, or a
+   * denial. `redacted`: the <configuration> from which the view was made, if the user may not read secrets.
    */
   judge(edits: readonly CibEdit[], redacted?: Element): Judgement {
     const ofStatus = edits.filter(isStatusEdit);
@@ -166,6 +176,7 @@ export class Privileges {
     return { edits: [...whole.edits, ...ofStatus] };
   }
 
+  /** Translates edits of a partial or redacted view into edits of the whole CIB. */
   #forWholeCib(edits: readonly CibEdit[], redacted: Element | undefined): Judgement {
     if (edits.length === 0 || (redacted === undefined && !this.isPartial)) return { edits };
 
@@ -175,7 +186,8 @@ export class Privileges {
     const merged = wanted.ok ? withHiddenParts(rights, wanted.cib) : undefined;
     if (merged === undefined) return { denied: "change what it cannot read" };
 
-    // Otherwise the right guess of a secret would pass, as no change.
+    // Check the rights against the redacted CIB. Against the real CIB, a correctly guessed secret would pass as no
+    // change, which would confirm the guess.
     const denial = deniedWrite(shown, merged, this.rules);
     if (denial !== undefined) return judgementOf(denial);
     const whole = withSecrets(this.cib, shown, merged);
@@ -189,7 +201,10 @@ export class Privileges {
     return { edits: [...ofRoot, { edit: "replace-configuration", element: configuration }] };
   }
 
-  /** A restart is a mark in the status, and does no more than a stop and a start. */
+  /**
+   * Whether these status edits only request restarts of resources that the user operates. A restart is a mark in the
+   * status, and does no more than a stop and a start.
+   */
   #areOwnRestarts(edits: readonly CibEdit[]): boolean {
     const resources = edits.map((edit) =>
       edit.edit === "set" && elementAt(this.cib, edit.path) !== undefined ? restartedResource(edit) : undefined,
@@ -197,7 +212,7 @@ export class Privileges {
     return [...new Set(resources)].every((resource) => resource !== undefined && this.operates(resource));
   }
 
-  /** Undefined unless it is readable. */
+  /** The rights on a resource's element. Undefined unless the user may read it. */
   #resource(id: string): Rights | undefined {
     const path = resourcePlaces(this.cib).get(implicitResource(this.cib, id)?.bundle ?? baseId(id))?.path;
     const found = path?.reduce<Rights | undefined>((parent, step) => parent?.child(step.name, step.id), this.#rights);
@@ -205,7 +220,7 @@ export class Privileges {
   }
 }
 
-/** Those of the names that occur in the text. */
+/** The `names` that occur in the text. */
 export function mentions(text: string, names: ReadonlySet<string>): string[] {
   // An operation key is the id followed by `_monitor_0`, and a sentence may end after an id.
   const withPrefixes = (word: string): string[] => [
@@ -226,7 +241,7 @@ function judgementOf({ action, path }: Denial): Judgement {
   return { denied: `${action} ${formatPath(path)}` };
 }
 
-/** The id of a denied element is visible if it encloses something readable. */
+/** The ids that no text may show to the user. A denied element's id is visible if it encloses something readable. */
 function hiddenIds(rights: Rights): string[] {
   if (rights.isUniform && rights.access !== "deny") return [];
 

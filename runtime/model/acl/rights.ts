@@ -68,7 +68,9 @@ export class Rights {
   }
 }
 
-/** A rule that cannot be evaluated might restrict anything, so it leaves no access at all. */
+/**
+ * Evaluates the rules on a CIB. A rule that cannot be evaluated might restrict anything, so it leaves no access at all.
+ */
 export function rightsIn(cib: Element, rules: readonly Rule[]): Rights {
   const root: Matches = { below: new Map() };
   for (const rule of rules) {

@@ -16,9 +16,9 @@ export type Permission = "read" | "write" | "deny";
 export interface Rule {
   readonly id: string;
   readonly kind: Permission;
-  /** The alternatives. Undefined if the permission cannot be evaluated. */
+  /** The alternative paths that the permission selects. Undefined if it cannot be evaluated. */
   readonly paths: readonly (readonly Step[])[] | undefined;
-  /** Set for a rule that only shows what no other rule covers. */
+  /** Set for the rules of a tag's view (tag-view.ts). They make readable only what no other rule covers. */
   readonly shows?: Extent;
 }
 
@@ -29,7 +29,7 @@ export interface AclUser {
   readonly hasUnknownGroups?: boolean;
 }
 
-/** As in Pacemaker. */
+/** The users to whom ACLs do not apply, as in Pacemaker. */
 const EXEMPT_USERS: readonly string[] = ["root", "hacluster"];
 
 export function isExempt(name: string): boolean {
@@ -64,7 +64,7 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
   return [...own, ...possible];
 }
 
-/** By permission, for the <configuration> that it was last read in. */
+/** Caches the rules of each <acl_permission>, with the <configuration> in which it was last read. */
 const parsed = new WeakMap<Element, { readonly configuration: Element | undefined; readonly rules: readonly Rule[] }>();
 
 function rulesIn(cib: Element, permission: Element): readonly Rule[] {
@@ -77,6 +77,7 @@ function rulesIn(cib: Element, permission: Element): readonly Rule[] {
   return rules;
 }
 
+/** Expands the special permission of a tag's role (tag-view.ts) into rules. Undefined for any other permission. */
 function viewRules(cib: Element, { attributes: { id = "", kind, xpath } }: Element): Rule[] | undefined {
   if (!id.startsWith(VIEW_PREFIX) || kind !== "read" || xpath !== "/cib") return undefined;
 
@@ -96,7 +97,10 @@ export function ruleOf(permission: Element): Rule {
   return { id, kind: kind === "read" || kind === "write" ? kind : "deny", paths: pathsOf(permission) };
 }
 
-/** `attribute` selects the elements that have it. It does not limit the permission to that attribute. */
+/**
+ * The paths that a permission selects. Its `attribute` selects the elements that have this attribute, and does not
+ * limit the permission to the attribute.
+ */
 function pathsOf({ attributes }: Element): Step[][] | undefined {
   const { xpath, reference, "object-type": name, attribute } = attributes;
   if (xpath !== undefined) return parseSelector(xpath);

@@ -1,4 +1,5 @@
-// A node resolves secret references as root, and an agent may publish any parameter. So they are privileged settings.
+// Treats secret references as privileged settings (privileged-settings.ts): a node resolves them as root, and an agent
+// may publish any parameter.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isSecretReference } from "../secrets.ts";

@@ -5,8 +5,8 @@ import { BLOT } from "../secrets.ts";
 import { siblingKeys } from "./writes.ts";
 
 /**
- * `wanted` is a changed copy of `shown`, which is `real` redacted. Undefined if it changes or adds an element with a
- * placeholder.
+ * Returns `wanted` with the real secrets. `wanted` is a changed copy of `shown`, which is `real` redacted. Undefined if
+ * `wanted` changes or adds an element with a placeholder.
  */
 export function withSecrets(real: Element, shown: Element, wanted: Element): Element | undefined {
   if (sameElement(shown, wanted)) return real;

@@ -25,7 +25,7 @@ export interface AclEntry {
   readonly roles: readonly string[];
 }
 
-/** It has no denial, so it takes nothing away from the user's other roles. */
+/** Builds the role for a tag. It has no denial, so it takes nothing away from the user's other roles. */
 function roleFor(tag: string): Element {
   const description = "Systole limits this to the resources with the tag, and the state of the nodes";
   const view = element("acl_permission", { id: `${VIEW_PREFIX}${tag}`, kind: "read", xpath: "/cib", description });
@@ -89,7 +89,10 @@ export function grantEdits(cib: Element, user: string, tag: string): EditResult 
   );
 }
 
-/** Without a tag, all roles of the user. A role for a tag goes with its last user. */
+/**
+ * Revokes the user's role for a tag, or all roles if no tag is given. A tag's role is deleted when it loses its last
+ * user.
+ */
 export function revokeEdits(cib: Element, user: string, tag?: string): EditResult {
   const isRevoked = (id: string): boolean => tag === undefined || id === `${ROLE_PREFIX}${tag}`;
   const targets = targetsOf(cib, user).filter((target) => tag === undefined || roleIdsOf(target).some(isRevoked));

@@ -1,13 +1,13 @@
-// What belongs to the resources of a tag, as XPaths. They look the tag up each time, so they follow its changes.
+// Builds the XPaths that select what an operator of a tag's resources may read and write. They look the tag up each
+// time, so they follow its changes.
 
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { ACTIVATION_PREFIX } from "../records/activation.ts";
 import { CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE } from "../records/node-records.ts";
 
 /**
- * With the tag, the id of the permission to read `/cib` that is limited to `tagView`.
- * Ordinary permissions could show a node without its history only by a denial, which would override the user's other
- * roles.
+ * A permission with the id VIEW_PREFIX + TAG nominally reads `/cib`, but rules.ts limits it to `tagView`. Ordinary
+ * permissions could show a node without its history only by a denial, which would override the user's other roles.
  */
 export const VIEW_PREFIX = "systole-view-";
 
@@ -20,11 +20,17 @@ const IS_CONNECTION = "@provider='pacemaker' and @type='remote'";
 /** Fence devices and the connections of remote nodes. The state of the nodes depends on them. */
 const DEVICES = `${CONFIGURATION}/resources//primitive[@class='stonith' or ${IS_CONNECTION}]`;
 const CONNECTION_PARAMETERS = ["server", "addr", "port"];
-/** Without these, a device that is meant to be stopped would count as an outage. */
+/**
+ * The readable meta attributes of a device. Without them, a device that is meant to be stopped would count as an
+ * outage.
+ */
 const DEVICE_OPTIONS = ["target-role", "is-managed", "maintenance"];
 /** The names of the node attributes that are about one resource begin with these. */
 const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
-/** Without these, the status would be wrong. Any other attribute or record may be about any resource. */
+/**
+ * The readable node attributes and (RECORDS) cluster records. Without them, the status would be wrong. All others are
+ * hidden, because they may be about any resource.
+ */
 const NODE_ATTRIBUTES = ["standby", "maintenance", "shutdown", "terminate", CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE];
 const RECORDS = ["systole-voters", "systole-arbiter", "systole-pair", "systole-quorum", UNFENCED, ACTIVATION_PREFIX];
 
@@ -41,20 +47,23 @@ function pathsOf(tag: string) {
   return { resources, isOwn, locations: `${CONFIGURATION}/constraints/rsc_location[${isOwn("@rsc")}]` };
 }
 
-/** What a start, a stop, a restart and a move write. No parameter and no agent: those would amount to root. */
+/**
+ * The paths that a start, a stop, a restart and a move write. Parameters and agents are not writable, because that
+ * would amount to root access.
+ */
 export function tagWrites(tag: string): { readonly operate: string; readonly move: string } {
   const { resources, locations } = pathsOf(tag);
   const isMove = startsWithAny("@id", ["cli-prefer-", "cli-ban-", "cli-handover-"]);
   return {
     operate: `${resources}//meta_attributes/nvpair[@name='target-role' or @name='systole-restarted'][not(@id-ref)]`,
-    // Without probes, a resource could run twice.
+    // A move may not set resource-discovery: without probes, a resource could run twice.
     move: `${locations}[${isMove}][not(@resource-discovery or @rsc-pattern)]`,
   };
 }
 
 /**
- * The resources with their history, and what a status needs of the cluster around them. `implied`: the ids of their
- * implicit resources.
+ * The readable paths: the tag's resources with their history, and what a status needs of the cluster around them.
+ * `implied`: the ids of their implicit resources.
  */
 export function tagView(tag: string, implied: readonly string[]): Readonly<Record<Extent, readonly string[]>> {
   const { resources, isOwn, locations } = pathsOf(tag);

@@ -35,7 +35,8 @@ function byKey({ element, children }: Rights): Map<string, Rights> {
 
 function deniedBetween(before: Rights, after: Rights, path: CibPath): Denial | undefined {
   if (sameElement(before.element, after.element)) return undefined;
-  // Also afterwards: otherwise the right to set one option would allow renaming it to any other.
+  // The element must be writable after the change too. Otherwise the right to set one option would allow renaming it to
+  // any other.
   const isWritable = before.access === "write" && after.access === "write";
   if (!isWritable && !sameAttributes(before.element, after.element)) return { action: "modify", path };
 
@@ -68,7 +69,8 @@ function deniedCreation(created: Rights, path: CibPath): Denial | undefined {
 }
 
 /**
- * It only encloses other new elements, so it needs no permission of its own. Within <acls>, an id alone grants rights.
+ * True for a new element that has only an id and encloses other elements. It needs no permission of its own, except
+ * within <acls>, where an id alone grants rights.
  */
 function isScaffolding({ attributes, children }: Element, path: CibPath): boolean {
   const hasOnlyId = Object.keys(attributes).every((name) => name === "id");

@@ -200,7 +200,10 @@ function rawElement({ name, attributes, children }: RawElement, agents: Agents, 
   return element(name, all, content);
 }
 
-/** The resource in a bundle gets the operations that it would in a clone. */
+/**
+ * How a bundle counts for the default operations of its resource: as a clone, or a promotable clone. Undefined for any
+ * other element.
+ */
 export function surroundingOf(
   name: string,
   children: readonly Pick<RawElement, "attributes">[],
@@ -215,7 +218,10 @@ function needsId(name: string, given: Readonly<Record<string, string>>): boolean
   return rule.required["id"]?.defines === true || rule.oneAttributeOf?.some((names) => names.includes("id")) === true;
 }
 
-/** `around`: the running nodes, and the resources of the file, which define its remote nodes. */
+/**
+ * The <node> elements for the file's `nodes`. `around` has the sections that tell which nodes exist: the running nodes,
+ * and the resources of the file, which define its remote nodes.
+ */
 function nodeElements({ nodes = {} }: ClusterDocument, around: readonly Element[]): Element[] {
   const cib = element("cib", {}, [element("configuration", {}, around)]);
   return Object.entries(nodes).map(([name, { attributes, utilization }]) => {
@@ -292,7 +298,10 @@ export function configurationOf(
   return { ...reconcile(complete, running), lost };
 }
 
-/** A version from before a rename does not know the later names, but the cluster's record does. */
+/**
+ * The renamed parameters of a resource's agent. A plugin version from before a rename does not know the later names, so
+ * the cluster's record of them is the fallback.
+ */
 function renamesOf({ attributes }: Element, cib: Element, agents: Agents): ReadonlyMap<string, string> {
   const { provider, type } = attributes;
   if (type === undefined) return new Map();

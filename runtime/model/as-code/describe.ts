@@ -111,7 +111,7 @@ function operationOptions(
   return { monitor: first?.["interval"] ?? false, ...given };
 }
 
-/** Keeps the id only if it is referenced. */
+/** The attributes of an operation. The id is kept only if it is in `wanted`, the referenced ids. */
 function operationValues({ attributes: { id = "", ...attributes } }: Element, wanted: ReadonlySet<string>): Values {
   return valuesOf(wanted.has(id) ? { id, ...attributes } : attributes);
 }
@@ -165,6 +165,7 @@ class Exporter {
     return isCollection ? [this.#collection(element)] : [];
   }
 
+  /** Whether building `part` again gives `element`, with its referenced ids and its secrets. */
   #roundTrips(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
     const rebuilt = elementOf(part, this.#agents, around);
     const keepsIds = this.#referencedIn(rebuilt).length === this.#referencedIn(element).length;
@@ -326,7 +327,10 @@ class Exporter {
     return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== typed) } };
   }
 
-  /** Omits unreferenced ids where that is lossless. Secrets keep theirs, by which they are restored. */
+  /**
+   * Exports an element as it is written. Omits unreferenced ids where that is lossless. Secrets keep their ids, by
+   * which they are restored.
+   */
   raw(element: Element, above: readonly string[]): RawElement {
     const short = this.#element(element, (id) => this.#referenced.has(id) || id === BOOTSTRAP);
     return this.#roundTrips(short, element, above) ? short : this.#element(element, () => true);
@@ -344,7 +348,10 @@ class Exporter {
   }
 }
 
-/** A node's first plain set. Its other sets stay in the cluster, like the node itself. */
+/**
+ * The values of a node's first set without a rule, score or id-ref. Its other sets stay in the cluster, like the node
+ * itself.
+ */
 function nodeValues(node: Element, name: string): Values {
   const values = new Map<string, string | undefined>();
   for (const { attributes } of childrenNamed(childrenNamed(node, name).find(isPlain), "nvpair")) {

@@ -33,6 +33,7 @@ const common = {
   at: Type.Optional(Type.String({ pattern: "^\\d+:\\d+$" })),
 };
 
+/** A pin: the reference to one exact version of a plugin. */
 const pinSchema = closed({
   name: Type.String(),
   /** Not checked here: the error for a missing or wrong digest names the right one. */
@@ -143,7 +144,7 @@ export type Part = Service | Collection | Bundle | RawElement | Alert;
 
 type Cluster = Static<typeof clusterSchema>;
 export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults" | "nodes"> {
-  /** Those that are listed or used, each once. Absent if the file says nothing of plugins. */
+  /** The plugins that are listed or used, each once. Absent if the file says nothing of plugins. */
   readonly plugins?: readonly Pin[];
   readonly resources: readonly Part[];
   /** Text, or raw elements for constraints that have no text form. */

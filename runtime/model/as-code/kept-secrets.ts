@@ -19,7 +19,7 @@ export const KEPT_SECRET = "secret:kept";
 type Parameters = readonly { readonly name: string; readonly type: string; readonly renamedTo?: string }[] | undefined;
 type ParametersOf = (agent: Element["attributes"]) => { readonly parameters?: Parameters };
 
-/** Many OCF agents declare a password as an ordinary string. */
+/** Gives the type "secret" to parameters named like a password, which many OCF agents declare as ordinary strings. */
 export function withPasswordTypes(parameters: NonNullable<Parameters>): NonNullable<Parameters> {
   return parameters.map(({ name, type, renamedTo }) => ({
     name,
@@ -82,7 +82,10 @@ export function hasKeptSecret({ attributes, children }: Element): boolean {
 interface SecretSite {
   readonly element: Element;
   readonly owner: Element;
-  /** Its id, its parent's id, and its scope. The first two are omitted if the id is generated. */
+  /**
+   * The keys by which the element is matched, best first: its id, its parent's id, and its scope (`scopeOf`). An id
+   * that is generated gives no key.
+   */
   readonly keys: readonly string[];
 }
 
@@ -158,7 +161,7 @@ export function withKeptSecrets(
 
   const sites = secretSitesIn(wanted, renamesOf);
   const kept = sites.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
-  // A recipient that the file lists in plain text cannot be the hidden one.
+  // A running recipient that the file lists in plain text cannot be the one that `secret:kept` stands for.
   const isSpelledOut = ({ element: { name, attributes }, owner }: SecretSite): boolean =>
     name === "recipient" &&
     attributes["value"] !== KEPT_SECRET &&
@@ -177,7 +180,7 @@ export function withKeptSecrets(
     const [key = ""] = keys;
     const [origin, ...others] = origins.get(key) ?? [];
     const value = origin?.attributes["value"];
-    // For node attributes, a file always has the first of each name.
+    // A node attribute is never ambiguous, because a file always has the first of each name.
     const isAmbiguous =
       value !== undefined && owner.name !== "node" && (others.length > 0 || claims.get(key)?.length !== 1);
     const { id = "the cluster", uname: resource = id } = owner.attributes;

@@ -49,14 +49,14 @@ function normalizeRule({ attributes, children }: Element, isNested: boolean): st
 }
 
 /**
- * An operation keeps its id, unless its timeout changes and the id would then misreport it as advised or not
- * (advised-timeouts.ts).
+ * The attributes of a reconciled operation. It keeps its running id, unless its timeout changes and the id would then
+ * wrongly say whether the timeout is the agent's advice (edits/advised-timeouts.ts).
  */
 function operationAttributes(wanted: Element, running: Element): Readonly<Record<string, string>> {
   const { id, timeout } = running.attributes;
   const advice = adviceOf(wanted);
-  // Earlier releases wrote the advice in spite of a default, and left it out of the export. Their files must not
-  // shorten a stop.
+  // Keep a running timeout that equals the advice but is not marked as advised. Earlier releases wrote such timeouts in
+  // spite of a default, and left them out of the export. Applying their files must not shorten a stop.
   const isEarlier = advice !== undefined && timeout === advice && adviceOf(running) === undefined;
   const next = withAttributes(wanted, { id: id ?? wanted.attributes["id"], ...(isEarlier && { timeout }) });
   return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;
@@ -131,9 +131,13 @@ function withComments(
 }
 
 class Reconciler {
-  /** Resources can move between groups. */
+  /**
+   * Everything in the running <resources>, by element name and id. A resource is matched anywhere, because it can move
+   * between groups.
+   */
   readonly #resources = new Map<string, Element>();
 
+  /** The running elements that are runtime state (state.ts). */
   readonly #state: ReadonlySet<Element>;
 
   constructor(running: Element, state: ReadonlySet<Element>) {
@@ -213,6 +217,7 @@ class Reconciler {
       if (!isGeneratedId(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
     }
 
+    // Match the children with generated ids: in pass 0 by the exact key of `matchKeys`, in pass 1 by the looser key.
     for (const pass of [0, 1] as const) {
       const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
       const open = groupBy(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
@@ -241,6 +246,7 @@ function reusableSet(set: Element, free: Iterable<Element>): Element | undefined
   return [...free].find(isHome);
 }
 
+/** Replaces each generated id with a real id that is unique in the configuration. */
 function assignIds(configuration: Element): Element {
   const chosen = (element: Element): Element => ({
     ...element,
@@ -263,6 +269,7 @@ export function reconcileElement(wanted: Element, running: Element, above: reado
   return new Reconciler(running, new Set()).reconcile({ wanted, running }, above);
 }
 
+/** Drops the constraints of `resource move` whose resource the file deletes. */
 function withoutOrphanedMoves(configuration: Element, running: Element): Element {
   const has = (one: Element, id = ""): boolean =>
     resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);

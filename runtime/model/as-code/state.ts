@@ -66,7 +66,8 @@ type PairTest = (pair: Element, place: PlacedSet) => boolean;
 const nameOf = (pair: Element): string => pair.attributes["name"] ?? "";
 
 /**
- * Recognises agent-written values, also in a file. A name that an agent wrote for one node is agent-owned on all nodes.
+ * Returns a test for agent-written values, which also works on the pairs of a file. A name that an agent wrote for one
+ * node is agent-owned on all nodes.
  */
 function agentValuesOf(running: Element): PairTest {
   const keyOf = (pair: Element, { section, owner, set }: PlacedSet): string =>
@@ -80,7 +81,7 @@ function agentValuesOf(running: Element): PairTest {
     written.has(keyOf(pair, place)) || (place.section !== "resources" && isAgentName(nameOf(pair)));
 }
 
-/** Such as the time of the last restart. */
+/** A meta attribute that Systole itself keeps on a resource, such as the time of the last restart. */
 const isResourceRecord: PairTest = (pair, { set }) =>
   set.name === "meta_attributes" && nameOf(pair).startsWith("systole-");
 

@@ -6,12 +6,16 @@ import type { Element } from "../../kernel/cib/element.ts";
 /** What `cluster init` sets. */
 export const INITIAL_STICKINESS = { name: "resource-stickiness", value: "1" } as const;
 
+/** A meta attribute that stays if a file omits it. */
 interface Setting {
   readonly section: "resources" | "rsc_defaults";
   readonly name: string;
-  /** The value that the cluster adds. Any other is the operator's, and goes with its line in the file. */
+  /**
+   * If set, only this value stays: the one that the cluster adds. Any other value is the operator's, and is removed
+   * with its line in the file.
+   */
   readonly value?: string;
-  /** It describes the agent, and would be wrong for another. */
+  /** The setting describes the agent, so it is removed if the resource gets another agent. */
   readonly isOfAgent?: true;
 }
 
@@ -29,7 +33,9 @@ function settingOf({ name, attributes }: Element, above: readonly string[]): Set
   return SETTINGS.find((setting) => above.includes(setting.section) && setting.name === attributes["name"]);
 }
 
-/** For a running pair that the file omits. `hasNewAgent`: the file gives its resource another agent. */
+/**
+ * Whether a running pair stays although the file omits it. `hasNewAgent`: the file gives its resource another agent.
+ */
 export function isKeptUnmentioned(pair: Element, above: readonly string[], hasNewAgent: boolean): boolean {
   const setting = settingOf(pair, above);
   if (setting === undefined || (setting.isOfAgent && hasNewAgent)) return false;

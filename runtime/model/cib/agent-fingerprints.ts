@@ -9,7 +9,7 @@ const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
 /** The only meta attributes that can make a resource unable to run (use-check.ts). */
 const CHECKED_META = new Set(["remote-node", "clone-max", "promotable"]);
 
-/** By id. Skips the subtrees that both configurations share. */
+/** The fingerprints of `configuration`, by id. Subtrees that it shares with `other` are skipped. */
 export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {
   const prints = new Map<string, string>();
   const visit = (element: Element, clone: unknown): void => {

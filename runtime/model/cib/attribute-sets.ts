@@ -60,8 +60,8 @@ function setsInForce(owner: Element | undefined, kind: string, input: RuleInput)
 }
 
 /**
- * A value for a name. In a list of assignments, the first one for a name takes effect, but "#default" cancels itself
- * and all earlier ones for its name.
+ * One value for a name. In a list of assignments, the first for a name takes effect. The value "#default" cancels
+ * itself and all earlier assignments for its name.
  */
 export interface Assignment {
   readonly name: string;
@@ -137,8 +137,8 @@ export function hasRules(owner: Element, kind: string, resolve: Resolver): boole
 }
 
 /**
- * The first such pair in a set without a rule, for state that all nodes and releases must read alike at any time
- * (votes). Options need `assignmentsOf`.
+ * The value of the first pair with this name in a set without a rule. Use it for state that all nodes and releases must
+ * read alike at any time, such as votes. Options need `assignmentsOf`.
  */
 export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
   for (const set of owner?.children ?? []) {

@@ -7,7 +7,10 @@ import { configSection } from "./sections.ts";
 /** The attributes that describe a node, and that no node can set. */
 const BUILT_IN = ["#uname", "#id", "#kind", "#cluster-name", "#site-name"];
 
-/** Tests a constraint or rule for dates, references, and attributes that no node has permanently. */
+/**
+ * Returns a test of whether a constraint or rule can change its result: it has a date, an id-ref, or an attribute that
+ * no node has permanently.
+ */
 export function changingIn(cib: Element): (constraint: Element) => boolean {
   const nodes = configSection(cib, "nodes");
   const fixed = new Set([...BUILT_IN, ...(nodes === undefined ? [] : parameterNames(nodes))]);

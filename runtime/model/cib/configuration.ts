@@ -15,10 +15,14 @@ import { makeResolver, type Resolver } from "./attribute-sets.ts";
 import type { Moment } from "./moment.ts";
 
 export interface Configuration {
+  /** Upgraded to the newest schema. */
   readonly element: Element;
-  /** Before the upgrade of its schema. Default: `element`. */
+  /** The element before that upgrade. Default: `element`. */
   readonly written?: Element;
-  /** For `assignmentsOf`. Its time gives the same date rule results as the requested moment. */
+  /**
+   * The input for evaluating rules, as in `assignmentsOf`. Its time may differ from the requested moment, but gives the
+   * same results for all date rules.
+   */
   readonly input: RuleInput;
 }
 
@@ -28,7 +32,7 @@ interface Parsed {
   readonly resolve: Resolver;
   /** The date expressions that attribute sets depend on. */
   readonly dates: readonly Element[];
-  /** By the results of `dates`. */
+  /** The cached configurations, by the results of `dates`. */
   readonly readings: Map<string, Configuration>;
 }
 

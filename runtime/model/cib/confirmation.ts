@@ -1,7 +1,8 @@
-// The request with which a command that has found nothing to change has the coordinator confirm that.
+// A no-op edit, which a command sends when it finds nothing to change, so that the coordinator confirms that.
 //
-// The command has read one node's copy, which may lag, or belong to a partition without quorum. The coordinator of any
-// release checks quorum and the base version even for an edit without effect, and logs nothing for it.
+// The command has read one node's copy of the CIB, which may lag, or belong to a partition without quorum. The
+// coordinator of any release checks quorum and the base version even for an edit without effect, and logs nothing for
+// it.
 
 import type { CibEdit } from "../../kernel/messages.ts";
 

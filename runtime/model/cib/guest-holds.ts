@@ -1,5 +1,6 @@
-// Finds the machines and containers that must keep running, because their guests run services that the cluster must not
-// stop. The scheduler, the controller and the status all count them as unmanaged.
+// Finds the virtual machines and containers that must keep running, because their guest nodes run services that the
+// cluster must not stop. Such a machine or container is said to be held. The scheduler, the controller and the status
+// all count it as unmanaged.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
@@ -10,13 +11,14 @@ import { replicaAddress } from "./replicas.ts";
 import { baseId, primitivesOf, readResources } from "./resources.ts";
 import { nodeState } from "./status-section.ts";
 
+/** Why a machine or container is held. */
 export interface GuestHold {
   readonly guest: string;
   /** The unmanaged service. Undefined if the whole guest is in maintenance. */
   readonly service: string | undefined;
 }
 
-/** Of the node that runs a machine or container. */
+/** Whether the node that runs a machine or container is shutting down. */
 export type Departure = "staying" | "leaving" | "left";
 
 /** The primitives that their meta attributes make unmanaged, each with the id of its top-level resource. */
@@ -34,9 +36,11 @@ export function isInMaintenance(cib: Element, configuration: Configuration, node
 }
 
 /**
- * By the id of the machine, or of a replica's container and address. A single unmanaged service holds them only against
- * the stop of their node, so that they can still migrate, or stop for a lost ticket. Once that node has left, an idle
- * guest holds them too, because the end of a hold gets the node fenced.
+ * The holds, by the id of the machine, or of a replica's container and address.
+ *
+ * A guest in maintenance always holds its machine. A single unmanaged service holds it only while its node is leaving
+ * or has left, so that the machine can otherwise migrate, or stop for a lost ticket. A guest without services holds
+ * nothing until the node has left. From then on it does, because the end of a hold would get the node fenced.
  */
 export function guestHolds(
   cib: Element,

@@ -26,7 +26,10 @@ const indexOf = memoize((resources: Element) => {
   return { bundles, written: new Set(ids) };
 });
 
-/** It judges by the id, so that it also knows the parts of a replica that the bundle no longer has. */
+/**
+ * The bundle and the kind of an implicit resource, or undefined for any other id. It goes by the form of the id, so it
+ * also recognises the parts of a replica that the bundle no longer has.
+ */
 export function implicitResource(cib: Element, id: string): ImplicitResource | undefined {
   const resources = configSection(cib, "resources");
   if (resources === undefined) return undefined;
@@ -55,8 +58,8 @@ export function recordedIds(resource: Element): string[] {
 }
 
 /**
- * A bundle's addresses and containers, for readers other than the scheduler. Of its parameters, a container has only
- * those that concern its image.
+ * A bundle's addresses and containers as primitives, for readers other than the scheduler. A container gets only the
+ * parameters that concern its image.
  */
 export function impliedPrimitives(configuration: Configuration, bundle: ConfiguredResource): ConfiguredResource[] {
   const engine = engineOf(bundle.config);
@@ -80,7 +83,7 @@ export function impliedPrimitives(configuration: Configuration, bundle: Configur
   ]);
 }
 
-/** Undefined for a resource that is written in the configuration. */
+/** The bundle that implies this resource. Undefined for a resource that is written in the configuration. */
 export function implyingBundle(resource: ConfiguredResource): ConfiguredResource | undefined {
   return resource.parent?.children.includes(resource) === false ? resource.parent : undefined;
 }

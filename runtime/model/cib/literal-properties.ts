@@ -4,14 +4,17 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { literalValue } from "./attribute-sets.ts";
 
-/** By name. The coordinator reads them in every step, and the section can hold thousands of records. */
+/**
+ * Caches the values of each <crm_config> by name. The coordinator reads them in every step, and the section can hold
+ * thousands of records.
+ */
 const knownIn = memoize((_section: Element) => new Map<string, string | undefined>());
 
 export function literalProperty(cib: Element, name: string): string | undefined {
   return literalPropertyIn(childNamed(cib, "configuration"), name);
 }
 
-/** Of a <configuration>. */
+/** Like `literalProperty`, for a <configuration>. */
 export function literalPropertyIn(configuration: Element | undefined, name: string): string | undefined {
   const section = childNamed(configuration, "crm_config");
   if (section === undefined) return undefined;

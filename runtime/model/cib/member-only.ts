@@ -1,4 +1,4 @@
-// Words the refusal of a remote or guest node by a command that concerns only members.
+// The message with which a command that works only on members refuses a remote or guest node.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { commandLine } from "../command-line.ts";

@@ -15,7 +15,7 @@ export function momentAt(epochMs: number, zoneMinutes: ZoneOffset = 0): Moment {
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const LAST_WRITTEN = /^\w{3} (\w{3}) +(\d{1,2}) (\d\d:\d\d:\d\d) (\d{4})$/;
 
-/** Every step of a node asks for the same time. */
+/** Caches the last result, because every step of a node asks for the same time. */
 let lastParsed: { readonly text: string; readonly moment: Moment } | undefined;
 
 /** The time of the last configuration change, for callers without a clock. */

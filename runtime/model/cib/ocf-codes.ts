@@ -23,7 +23,7 @@ export function withoutDegradation(code: number): number {
   return code === OCF.degradedPromoted ? OCF.promoted : code;
 }
 
-/** Whether a monitor with this code has found a state of the service, and no fault. */
+/** Whether this exit code of a monitor reports a state of the service (running, stopped or promoted), and no error. */
 export function isPlainState(code: number | undefined): boolean {
   return code === OCF.ok || code === OCF.notRunning || code === OCF.promoted;
 }

@@ -1,11 +1,12 @@
-// Reads parameters as they are written, whatever rule or score decides which value counts. Renaming concerns all of
-// them.
+// Reads parameters as they are written, whatever rule or score decides which value counts. When a plugin renames a
+// parameter, every written occurrence is affected.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { stepTo } from "../edits/plan.ts";
 import { referencedIds } from "../records/agent-written.ts";
 
+/** The names of all parameters of these elements, with id-refs followed. */
 export function writtenNames(owners: readonly Element[], byId: (id: string) => Element | undefined): string[] {
   const resolve = (one: Element): Element => byId(one.attributes["id-ref"] ?? "") ?? one;
   const sets = owners.flatMap((owner) => childrenNamed(owner, "instance_attributes").map(resolve));
@@ -16,10 +17,14 @@ export function writtenNames(owners: readonly Element[], byId: (id: string) => E
 export interface OwnPair {
   readonly pair: Element;
   readonly path: CibPath;
+  /** The id of the resource, template or alert that has the parameter. */
   readonly user: string;
 }
 
-/** The parameters within the plugin's users, except those to which something else refers. */
+/**
+ * The parameters of the resources and alerts that use a plugin (`isUser`), except parameters that are shared by
+ * reference.
+ */
 export function ownPairs(cib: Element, isUser: (element: Element) => boolean): OwnPair[] {
   const configuration = childNamed(cib, "configuration");
   const shared = referencedIds(configuration);

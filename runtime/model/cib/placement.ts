@@ -28,7 +28,10 @@ function outermostId({ id, parent }: ConfiguredResource): string {
   return parent === undefined ? id : outermostId(parent);
 }
 
-/** By outermost resource. A server is whatever may have clients. */
+/**
+ * The servers and the enabled virtual IPs, by the id of their outermost resource. A server is a primitive that may have
+ * clients. `plainClones` has the clones that are not promotable.
+ */
 const contentsOf = cachedPerConfiguration((configuration) => {
   const isServer = (resource: ConfiguredResource): boolean => {
     const { supplies = "service", passive } = traitsOf(agentOf(resource), configuration);
@@ -44,7 +47,10 @@ const contentsOf = cachedPerConfiguration((configuration) => {
   };
 });
 
-/** Those that are tied to the resource, directly or not. None if they could be meant for another server. */
+/**
+ * The virtual IPs that mandatory colocations or a group tie to the resource, directly or not. None if another server is
+ * tied to them too, because they could be meant for that server.
+ */
 function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration: Configuration) {
   const { servers, addresses, plainClones } = contentsOf(configuration);
   const start = outermostId(resource);
@@ -53,6 +59,7 @@ function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration
   const tied = new Set([start]);
   for (const id of tied) {
     if (servers.get(id)?.some((server) => server !== resource)) return [];
+    // A clone with an instance on every node does not tie its partners to each other.
     if (id !== start && plainClones.has(id)) continue;
 
     // A group with a server and an address is a service of its own.
@@ -61,7 +68,7 @@ function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration
   return [...tied].flatMap((id) => addresses.get(id) ?? []);
 }
 
-/** Undefined unless the resource is a systemd unit. */
+/** The timeout of a stop plus that of a start. Undefined unless the resource is a systemd unit. */
 function restartTimeoutMs(resource: ConfiguredResource, configuration: Configuration): number | undefined {
   const { attributes } = resource.config;
   const hasUnitClass = ["systemd", "service"].includes(attributes["class"] ?? "");

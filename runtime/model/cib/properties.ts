@@ -46,13 +46,13 @@ export interface Properties {
   readonly batchLimit: string;
   readonly migrationLimit: string;
   readonly clusterName: string | undefined;
-  /** Set by Pacemaker itself where SBD runs. */
+  /** Pacemaker sets this property itself where SBD runs. */
   readonly haveWatchdog: boolean;
   /** After this time a lost node counts as reset by its watchdog; 0 when it is not set or negative. */
   readonly watchdogTimeoutMs: number;
   /**
-   * The watchdogs are a fence method without a device. Without `watchdogTimeoutMs`, each node derives the time from its
-   * watchdog.
+   * The property makes the watchdogs a fence method, which needs no device. If `watchdogTimeoutMs` is 0, each node
+   * derives the time from its watchdog.
    */
   readonly watchdogsFence: boolean;
   readonly fenceReaction: "stop" | "panic";
@@ -86,6 +86,7 @@ export function propertyNames(name: string): readonly string[] {
   return NAMES.get(name) ?? [name];
 }
 
+/** Reads typed values under any alias. A dormant setting (records/activation.ts) counts as unset. */
 class Reader {
   readonly values: ReadonlyMap<string, string>;
   readonly #dormant: readonly LateSetting[];
@@ -176,7 +177,7 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
     migrationLimit: reader.integer("migration-limit", "-1"),
     clusterName: reader.text("cluster-name"),
     haveWatchdog: reader.flag("have-watchdog", false),
-    // Earlier releases armed the watchdogs for it, so that goes on while it is dormant.
+    // Read even if the setting is dormant, because earlier releases armed the watchdogs for it, and that must go on.
     watchdogTimeoutMs: new Reader(values).milliseconds(WATCHDOG_TIMEOUT, 0),
     watchdogsFence: reader.milliseconds(WATCHDOG_TIMEOUT, 0) > 0 || isNegative(reader.text(WATCHDOG_TIMEOUT)),
     fenceReaction: reader.text("fencing-reaction")?.toLowerCase() === "panic" ? "panic" : "stop",

@@ -21,17 +21,22 @@ function primitiveOf(cib: Element, id: string): ConfiguredResource | undefined {
   return primitivesById(configurationAt(cib, lastWritten(cib))).get(id);
 }
 
-/** An earlier release stores any value, so forbidden grants are dropped here too. */
+/**
+ * The valid grants of a resource. Forbidden grants are dropped here too, because an earlier release stores any value.
+ */
 export function grantsOf(cib: Element, id: string): string[] {
   return splitGrants(primitiveOf(cib, id)?.meta.get(REMOTE_GRANTS) ?? "").filter(isGrantable);
 }
 
-/** In a guest, its agent addresses the node of the machine or container. */
+/** Whether the resource's agent, when it runs in a guest, addresses the node of the machine or container. */
 export function targetsHost(cib: Element, id: string): boolean {
   return primitiveOf(cib, id)?.meta.get("container-attribute-target") === "host";
 }
 
-/** What a well-known agent writes for this resource. Without replication, it needs no grant. */
+/**
+ * The grants that a well-known agent needs for this resource, and the property in which it names the primary. A
+ * resource that is not promotable needs none.
+ */
 export function knownWrites(cib: Element, id: string): { primaryProperty?: string; grants: string[] } {
   const primitive = primitiveOf(cib, id);
   if (primitive === undefined || !isPromotable(topOf(primitive))) return { grants: [] };
@@ -52,7 +57,10 @@ export function recordedPrimary(cib: Element, primaryProperty: string): string |
   return primaryIn(propertiesOf(cib, lastWritten(cib)).values.get(primaryProperty));
 }
 
-/** The command that adds what the resource lacks of `wanted` and of its known needs. Undefined if it lacks nothing. */
+/**
+ * The command that gives a resource the grants that it lacks, among `wanted` and those of `knownWrites`. Undefined if
+ * it lacks none.
+ */
 export function grantCommand(cib: Element, id: string, wanted: readonly string[] = []): string | undefined {
   const present = grantsOf(cib, id);
   const missing = [...knownWrites(cib, id).grants, ...wanted].filter(

@@ -1,5 +1,5 @@
-// The nodes that are no members: remote nodes, guest nodes and the replicas of bundles. Resources define them, so they
-// need no entry in <nodes>.
+// Reads the nodes that are not members: remote nodes, guest nodes and the replicas of bundles. Resources define them,
+// so they need no entry in <nodes>.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { flatMap, memoize } from "../../kernel/objects.ts";
@@ -43,29 +43,35 @@ export const remoteNodesIn = cachedPerConfiguration((configuration): ReadonlyMap
 /** `remoteNodesIn` for callers without a clock. */
 export const remoteNodes = memoize((cib: Element) => remoteNodesIn(configurationAt(cib, lastWritten(cib))));
 
-/** As the coordinator has recorded it. */
+/** Whether a remote node is connected, as the coordinator has recorded it. */
 export function isConnected(cib: Element, name: string): boolean {
   return isTrue(nodeState(cib, name)?.attributes["in_ccm"]);
 }
 
 /**
- * The node has been connected, fenced or known to be empty since the status was last lost. Otherwise, anything may run
- * there.
+ * True if the node has been connected, fenced or known to run nothing since the status section was last lost.
+ * Otherwise, anything may run there.
  */
 export function isSeen(cib: Element, name: string): boolean {
   return nodeState(cib, name)?.attributes["node_fenced"] !== undefined;
 }
 
-/** In the <node_state> of a node that no member has reached for its detection time. */
+/** An attribute of <node_state>: no member has reached this remote node within its detection timeout. */
 export const LOST = "systole-lost";
 
 /** The last sign of life of a lost node, in milliseconds since the epoch. It stays until the node is connected. */
 export const LAST_HEARD = "systole-heard";
 
-/** "SERVER PORT", at which the daemon was last reached. It stays while the node may run services. */
+/**
+ * An attribute of <node_state>: "SERVER PORT", at which the daemon was last reached. It stays while the node may run
+ * services.
+ */
 export const ADDRESS = "systole-address";
 
-/** A coordinator of 0.2.0 leaves the mark in place when it connects or fences the node. */
+/**
+ * Whether a remote node is marked as lost. The mark is ignored once the node is connected or fenced, because a
+ * coordinator of 0.2.0 leaves it in place.
+ */
 export function isLost(state: Element | undefined): boolean {
   const { [LOST]: lost, in_ccm: connected, node_fenced: fenced } = state?.attributes ?? {};
   return isTrue(lost) && !isTrue(connected) && !(Number(fenced) > 0);
@@ -101,7 +107,10 @@ export function isMemberEntry({ attributes: { type } }: Element): boolean {
   return type !== "remote" && type !== "ping";
 }
 
-/** Spares the reading of thousands of resources after each change of the configuration. */
+/**
+ * The top-level resources that may define a node. This filter avoids reading thousands of resources after each change
+ * of the configuration.
+ */
 const candidatesIn = memoize(({ children }: Element): readonly Element[] => {
   const hasTemplate = children.some((child) => child.name === "template" && mayDefineNode(child));
   return children.filter((child) => child.name !== "template" && (hasTemplate || mayDefineNode(child)));

@@ -4,7 +4,10 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { countOf } from "../values/score.ts";
 
-/** What the parameters of a container with a resource inside name. node/remote/replica-containers.ts replaces both. */
+/**
+ * The daemon and the key file that the parameters of a container name if its bundle has a resource inside.
+ * node/remote/replica-containers.ts replaces both.
+ */
 export const PACEMAKER_DAEMON = "/usr/sbin/pacemaker-remoted";
 export const PACEMAKER_KEY_FILE = "/etc/pacemaker/authkey";
 
@@ -31,8 +34,8 @@ export function replicaCount(engine: Element): number {
 }
 
 /**
- * The range begins again after a replica that it has no address for. That is useless, but part of the containers'
- * digests.
+ * The names and addresses of a bundle's replicas. If the address range runs out, one replica gets no address, and the
+ * next begins the range again. That is useless, but the addresses are part of the containers' digests.
  */
 export function replicaHosts(bundle: Element, engine: Element, count = replicaCount(engine)): ReplicaHost[] {
   const id = bundle.attributes["id"] ?? "";

@@ -81,8 +81,8 @@ function hasReferences(part: Element): boolean {
 }
 
 /**
- * Drops the sets with an id-ref outside the resource and its template, as Pacemaker 3 does: a takeover must not change
- * running parameters.
+ * Drops the "foreign" sets, as Pacemaker 3 does: those with an id-ref that leads outside the resource and its template.
+ * Otherwise, taking over a Pacemaker cluster would change the parameters of running resources.
  */
 function withoutForeignSets(resource: Element, onIgnored: (reference: string) => void): Element {
   const filtered = (owner: Element): Element => {
@@ -100,7 +100,7 @@ function withoutForeignSets(resource: Element, onIgnored: (reference: string) =>
   return withChildren(bare, children);
 }
 
-/** The fields that inheritance needs. The scheduler's resources have them too. */
+/** The fields of a resource that inheritance needs. The scheduler's resources have them too. */
 export interface Lineage {
   /** Merged with its template, and without foreign sets. */
   readonly config: Element;
@@ -148,7 +148,9 @@ export function templateOf(resources: Element, { attributes }: Element): Element
   return id === undefined ? undefined : templatesIn(resources).get(id)?.at(-1);
 }
 
-/** The element that a primitive and its template mean together. Of the primitive's XML attributes, only the id counts. */
+/**
+ * The element that a primitive and its template mean together. Of the primitive's XML attributes, only the id counts.
+ */
 export function withTemplate(primitive: Element, template: Element): Element {
   const attributes = { ...template.attributes, id: primitive.attributes["id"] };
   const children = [...template.children, ...primitive.children];
@@ -254,7 +256,10 @@ const usersByAgent = memoize((resources: Element) => {
   return users;
 });
 
-/** In document order. The other primitives cost nothing, unless the resources have changed. */
+/**
+ * The primitives whose agent passes `isAgent`, in document order. An index by agent avoids reading the other
+ * primitives.
+ */
 export function primitivesWith(
   configuration: Configuration,
   isAgent: (agent: string) => boolean,

@@ -51,7 +51,10 @@ export function filterChildren(parent: Element, keep: (child: Element) => boolea
   return withChildren(parent, parent.children.filter(keep));
 }
 
-/** For `in_ccm` of a node_state: a boolean, or the time at which the node joined. */
+/**
+ * Whether the `in_ccm` of a <node_state> says that the node is a member. Its value is a boolean, or the time at which
+ * the node joined.
+ */
 export function isInMembership(recorded: string | undefined): boolean {
   return isTrue(recorded) || Number(recorded) > 0;
 }

@@ -5,12 +5,15 @@ import { isTrue, sameText } from "../values/text.ts";
 import { literalPropertyIn } from "./literal-properties.ts";
 
 export const UNFENCED = "systole-unfenced";
-/** The value of the property with which the mode takes any resource. */
+/** The value of the property with which the mode also allows stateful resources. */
 export const FORCE = "force";
 
 export type UnfencedMode = "off" | "on" | "forced";
 
-/** Of a <configuration>. Read without rules: all nodes must count votes alike, whatever their clocks say. */
+/**
+ * The mode of a <configuration>. Rules are ignored, because all nodes must count votes alike, whatever their clocks
+ * say.
+ */
 export function unfencedModeIn(configuration: Element | undefined): UnfencedMode {
   const value = literalPropertyIn(configuration, UNFENCED);
   if (value !== undefined && sameText(value, FORCE)) return "forced";

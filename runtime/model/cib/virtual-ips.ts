@@ -20,7 +20,10 @@ function isVirtualIp(agent: string, source: Element | Configuration): boolean {
   return supplies === "address" && addressParameter !== undefined;
 }
 
-/** Only plugins get defaults and warnings, so that foreign agents behave as under Pacemaker. */
+/**
+ * True for a virtual IP whose agent is a Systole plugin. Only these get defaults and warnings, so that other agents
+ * behave as under Pacemaker.
+ */
 export function isVirtualIpPlugin(primitive: Element, source: Element | Configuration): boolean {
   return primitive.attributes["provider"] === "systole" && isVirtualIp(agentOf({ config: primitive }), source);
 }
@@ -29,14 +32,15 @@ export const virtualIpsOf = cachedPerConfiguration((configuration): readonly Con
   primitivesWith(configuration, (agent) => isVirtualIp(agent, configuration)),
 );
 
+/** Where a virtual IP is bound on a node. */
 export interface Binding {
   /** Without their prefix lengths. */
   readonly addresses: readonly string[];
-  /** Undefined if the subnet decides. */
+  /** The network interface. Undefined if the subnet decides. */
   readonly device: string | undefined;
 }
 
-/** Without their prefix lengths. */
+/** The addresses in a resource's parameters, without their prefix lengths. */
 export function addressesIn(traits: KnownTraits, parameters: ReadonlyMap<string, string>): string[] {
   return traitValues(traits, "addressParameter", parameters)[0]?.match(/(?<!\S)[^\s/]+/g) ?? [];
 }
@@ -54,7 +58,7 @@ export function bindingOf(
   return { addresses, device: traitValues(traits, "interfaceParameter", parameters)[0]?.split(":")[0] || undefined };
 }
 
-/** Under the rules for one node. */
+/** The binding on one node, with the rules of the parameters evaluated for that node. */
 export function bindingOn(
   { id, name }: { readonly id: number | string; readonly name: string },
   resource: ConfiguredResource,
@@ -65,7 +69,7 @@ export function bindingOn(
   return bindingOf(resource, configuration, attributes);
 }
 
-/** Compares IPv6 addresses whatever their case and their zeros are. */
+/** A spelling by which IPv6 addresses can be compared: in lower case, with "::" expanded, and without leading zeros. */
 export function canonicalAddress(address: string): string {
   const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter((group) => group !== ""));
   const zeros = address.includes("::") ? Array.from({ length: 8 - head.length - tail.length }, () => "0") : [];

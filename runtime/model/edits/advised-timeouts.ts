@@ -16,7 +16,7 @@ import { resourcePlaces, stepTo } from "./plan.ts";
 
 type Attributes = Readonly<Record<string, string>>;
 
-/** A numeric suffix follows if the id was taken. */
+/** The end of an id that records advice. A numeric suffix follows if the id was taken. */
 const ADVICE = /-advised-([\w.]+)(?:-\d+)?$/;
 
 /** The id of an operation with that advised timeout; without one, an id that records no advice. */

@@ -6,5 +6,8 @@ export type AlertKind = (typeof ALERT_KINDS)[number];
 
 /** The meta attribute of an alert or a recipient that filters out everything but failures. Pacemaker ignores it. */
 export const FAILURES_ONLY = "failures-only";
-/** Lets the end of a reported failure through that filter. It is optional, because a pager may ring for every alert. */
+/**
+ * The meta attribute that lets the end of a reported failure through that filter. It is optional, because a pager may
+ * ring for every alert.
+ */
 export const OUTAGE_ENDS = "outage-ends";

@@ -1,9 +1,9 @@
 // `cluster stop` and `cluster start`: stop all resources in order, keep them stopped across node restarts, and restore
 // their placement.
 //
-// The hold is a separate cluster property set, so the operator's properties survive unchanged. Placement is saved as
-// location constraints, because the status section does not survive a full restart. The coordinator removes them once
-// everything runs again.
+// The "hold" keeps the resources stopped. It is a separate cluster property set, so the operator's properties survive
+// unchanged. Placement is saved as location constraints, because the status section does not survive a full restart.
+// The coordinator removes them once everything runs again.
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -22,7 +22,10 @@ const PLACE = `${HOLD}-place-`;
 /** Outweighs any preference, but not a `resource move` issued in the meantime. */
 const PLACE_SCORE = "999999";
 
-/** Nothing may start. A node that is still down when the others return has stopped cleanly, and must not be fenced. */
+/**
+ * The properties of the hold. Nothing may start. A node that is still down when the others return has stopped cleanly,
+ * and must not be fenced.
+ */
 const HELD: Readonly<Record<string, string>> = { "stop-all-resources": "true", "startup-fencing": "false" };
 
 function renames(cib: Element, rename: (name: string) => string | undefined): CibEdit[] {
@@ -95,8 +98,8 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
 }
 
 /**
- * Marks a node as down if it is unseen since the cluster stop: it left nothing running, and it and its fence device may
- * have no power.
+ * Records a node as down if it has not been seen since the cluster stop, so that it is not fenced. It left nothing
+ * running, and it and its fence device may have no power.
  */
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = cleanlyStoppedIncarnation(cib, id);

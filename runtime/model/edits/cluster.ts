@@ -78,7 +78,9 @@ function hasTransientFlag(cib: Element, nodeId: string, flag: string): boolean {
   return pairs.some(({ attributes }) => attributes["name"] === flag && isTrue(attributes["value"]));
 }
 
-/** The removal of a setting that a transient attribute keeps in force, as `text` explains. */
+/**
+ * Adjusts the result of removing a setting that a transient attribute keeps in force. `text` explains that to the user.
+ */
 function overridden(removal: EditResult, text: string): EditResult {
   if ("refused" in removal) return removal;
   return removal.edits.length === 0
@@ -114,7 +116,10 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
   return why === undefined ? result : overridden(result, `${node.name} stays in maintenance: ${why}.`);
 }
 
-/** The connection of a node in maintenance is still monitored. */
+/**
+ * Warns that a remote or guest node in maintenance is still recovered if it stops responding, because its connection is
+ * still monitored.
+ */
 function silenceNotes(cib: Element, name: string): string[] {
   const node = remoteNodes(cib).get(name);
   if (node === undefined) return [];
@@ -152,7 +157,10 @@ function settingTarget(cib: Element, { node }: Setting): OptionTarget | Refused 
   return "refused" in found ? found : nodeTarget(found);
 }
 
-/** Begins standby or maintenance. It lasts until `until`, or else until it is ended, whatever its lifetime was before. */
+/**
+ * Begins standby or maintenance. The mode lasts until `until`, or else until an operator ends it. An earlier end time
+ * is replaced or removed.
+ */
 export function modeEdits(cib: Element, mode: Setting["mode"], name?: string, until?: string): EditResult {
   const node = name === undefined ? undefined : findAnyNode(cib, name);
   if (node !== undefined && "refused" in node) return node;

@@ -82,7 +82,10 @@ function deletion(cib: Element, of: DefaultsOf, found: Found | undefined, label:
   return plan([{ edit: "delete", path }], `The default ${label} is deleted.`);
 }
 
-/** A default is the same on all nodes, so its rule cannot test their attributes. */
+/**
+ * Parses the condition of a default. It may test only the time: a default is the same on all nodes, so its rule cannot
+ * test their attributes.
+ */
 function dateRule(text: string): Element | Refused {
   const invalid = (fault: string): Refused => ({ refused: `The condition is not valid. ${fault}`, code: "rule" });
   const condition = parseCondition(text);

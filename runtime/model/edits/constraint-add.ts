@@ -69,15 +69,15 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   return locationWhere(id, subject.promoted, verb, textAfter(verbEnd + 2));
 }
 
-/** The constraint whose place a new one takes. */
+/** The existing constraint that `created` replaces, if any. */
 export function replacedBy(cib: Element, created: Element): Element | undefined {
   const key = keyOf(cib, created);
   return key === undefined ? undefined : constraintsOf(cib).find((constraint) => keyOf(cib, constraint) === key);
 }
 
 /**
- * Adds all constraints that the sentence stands for. `ownId` is for the main one. `kept`: the plan for one that exists,
- * and is not to be replaced.
+ * Adds all constraints that a sentence stands for (constraint-replica.ts). `ownId` is the id for the main constraint.
+ * `kept` may return a plan for a constraint that exists and is not to be replaced.
  */
 export function addConstraint(
   cib: Element,
@@ -266,14 +266,15 @@ function lastResort(cib: Element, resource: string, node: string): Element | Ref
 
 /** The identity of a constraint: a new one replaces an existing one with the same key. */
 function keyOf(cib: Element, constraint: Element): string | undefined {
-  // It contradicts any score for its node.
+  // `last-resort-on NODE` contradicts any score for that node, so both get the same key.
   const node = lastResortNode(constraint);
   if (node !== undefined) return keyOf(cib, element(constraint.name, { ...constraint.attributes, node }));
 
   const { name, attributes, children } = constraint;
   const { id = "", score, kind, symmetrical, influence, "loss-policy": loss, ...others } = attributes;
   const { "first-action": first, "then-action": next, ...rest } = others;
-  // Earlier releases wrote the member of a clone; repeating the command corrects that.
+  // A member of a clone counts as the clone. Earlier releases wrote the member, and repeating the command corrects
+  // that.
   const about = Object.entries(rest)
     .map(([key, value]) => [key, (RESOURCE_ATTRIBUTES.includes(key) ? enclosingClone(cib, value) : undefined) ?? value])
     .sort();
@@ -288,8 +289,8 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
 }
 
 /**
- * An ordering on a promote or demote that never happens has no effect. Only `constraint add` refuses it, so that
- * existing files stay valid.
+ * Refuses an ordering on a promote or demote of a resource that is not promotable, because it has no effect. Only
+ * `constraint add` refuses it, so that existing files stay valid.
  */
 export function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
   for (const side of ["first", "then"]) {

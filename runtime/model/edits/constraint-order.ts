@@ -28,8 +28,8 @@ function edgeOf({ attributes }: Element): Edge {
 const isDown = (place: number): boolean => place < ACTIONS.indexOf("start");
 
 /**
- * Orderings of the same two resources replace each other only within a phase: a stop ordering coexists with a start
- * ordering.
+ * Tells for each side of an ordering whether its action goes down (demote, stop) or up. Orderings of the same two
+ * resources replace each other only if this is equal, so a stop ordering coexists with a start ordering.
  */
 export function phaseOf(order: Element): string {
   return edgeOf(order).map(isDown).join();
@@ -42,6 +42,7 @@ function edgesFrom(order: Element, resource: string | undefined): Edge[] {
   return isTrue(order.attributes["symmetrical"] ?? "true") ? [[LAST - next, LAST - first]] : [];
 }
 
+/** Whether two orderings of the same two resources wait for each other during a restart. */
 function formCycle(one: Element, other: Element): boolean {
   const ends = [one.attributes["first"], one.attributes["then"]];
   return ends.some((resource, at) =>

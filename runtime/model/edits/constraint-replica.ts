@@ -13,9 +13,11 @@ import { findResource, type Refused } from "./plan.ts";
 const REPLICA_SCORE = 5_000;
 
 /**
- * The sentences of the single constraints, the main one first. Any other sentence stands for itself.
+ * Expands a sentence into one sentence for each constraint, the main constraint first. A sentence that is not this
+ * shorthand is returned as it is.
  *
- * Each colocation is without influence: the dependent's stickiness and preferences would count as promotion scores.
+ * Each colocation gets influence=false. Otherwise the dependent's stickiness and preferences would count as promotion
+ * scores.
  */
 export function expanded(cib: Element, sentence: string): readonly string[] | Refused {
   const [subject = "", verb, role, id, ...rest] = sentence.trim().split(/\s+/);
@@ -41,8 +43,8 @@ export function expanded(cib: Element, sentence: string): readonly string[] | Re
     ? [`${withReplica} ${REPLICA_SCORE} influence=false`, `${subject} with ${id} influence=false`]
     : [`${withReplica} influence=false`];
 
-  // A replica without a promotion score is starting, being copied, behind or damaged. Only an anonymous clone of a
-  // primitive has that score in one attribute of the node.
+  // Also ban the nodes whose replica has no promotion score: it is starting, being copied, behind or damaged. The ban
+  // is possible only for an anonymous clone of a primitive, which has that score in one node attribute.
   const [content] = service.children;
   if (!isClone(top) || content?.config.name !== "primitive" || isTrue(service.meta.get("globally-unique")))
     return colocations;

@@ -35,7 +35,7 @@ function scoreOf(token: string): string | undefined {
   return SCORE.accepts(score) ? score : undefined;
 }
 
-/** `text`: what follows the word `rule`. */
+/** Builds the constraint for `web rule …`. `text`: what follows the word `rule`. */
 export function locationByRule(resource: string, isPromoted: boolean, text: string): Element | Refused {
   const effect: Record<string, string> = isPromoted ? { role: "Promoted" } : {};
   let rest = text;
@@ -58,7 +58,7 @@ export function locationByRule(resource: string, isPromoted: boolean, text: stri
   return condition.rest.length > 0 ? trailing(condition.rest) : location(resource, effect, condition);
 }
 
-/** `text`: what follows `nodes where`. */
+/** Builds the constraint for `web VERB nodes where …`. `text`: what follows `nodes where`. */
 export function locationWhere(resource: string, isPromoted: boolean, verb: string, text: string): Element | Refused {
   const condition = parseCondition(text);
   if ("fault" in condition) return invalid(condition.fault);
@@ -67,7 +67,10 @@ export function locationWhere(resource: string, isPromoted: boolean, verb: strin
   return location(resource, { ...(isPromoted && { role: "Promoted" }), ...weight }, condition);
 }
 
-/** A negative score would ban the node, so all other nodes get a positive one. */
+/**
+ * Builds the constraint for `last-resort-on`. A negative score would ban the node, so all other nodes get a positive
+ * score instead.
+ */
 export function lastResortOn(resource: string, node: string): Element {
   const id = `${resource}-last-resort-on-${node}`;
   const isOther = element("expression", { attribute: "#uname", operation: "ne", value: node });

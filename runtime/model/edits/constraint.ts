@@ -1,4 +1,4 @@
-// `constraint remove`.
+// `constraint remove`: deletes constraints by their id or their text.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { constraintsOf } from "../cib/sections.ts";
@@ -28,7 +28,7 @@ export function removeConstraint(cib: Element, reference: string): EditResult {
   return joinPlans(parts, parts.map(({ summary }) => summary).join("\n"));
 }
 
-/** By its id, or by its text in `constraint list`, in which the score is optional. */
+/** Deletes one constraint, given by its id or by its text in `constraint list`. The score in the text is optional. */
 function removeSingle(cib: Element, reference: string): EditResult {
   const constraints = constraintsOf(cib);
   const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));

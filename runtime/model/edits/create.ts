@@ -110,7 +110,8 @@ function isCloneMeta(name: string, { cloneMeta = {} }: NewResource): boolean {
 function primitiveOf(cib: Element, request: NewResource, operations: readonly Element[], fresh: IdMaker): Element {
   const { id, agent, params, clone, disabled } = request;
   const own = request.meta.filter(([name]) => clone === undefined || !isCloneMeta(name, request));
-  // Not the option's default, which would change what existing resources do.
+  // A new virtual IP gets follow-carrier=true. Making that the option's default would change what existing resources
+  // do.
   const isVirtualIp = isVirtualIpPlugin(element("primitive", agent), cib);
   if (isVirtualIp && own.every(([name]) => name !== FOLLOW_CARRIER)) own.push([FOLLOW_CARRIER, "true"]);
 

@@ -25,6 +25,10 @@ export function withPromotedMonitor(primitive: Element, fresh: IdMaker): Element
   });
 }
 
+/**
+ * Removes the monitor of the promoted role, unless there is no other monitor, and the roles of the remaining
+ * operations.
+ */
 export function withoutMonitorRoles(primitive: Element): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);

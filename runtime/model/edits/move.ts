@@ -57,7 +57,10 @@ function nodeOf(location: Element): string | undefined {
   return location.attributes["node"] ?? expression?.attributes["value"];
 }
 
-/** The move of a promoted role that a change brings in, if any. */
+/**
+ * The resource and its target node, if the change adds or alters a location constraint that prefers a node for the
+ * promoted role.
+ */
 export function addedPromotion(before: Element, after: Element): { resource: string; node: string } | undefined {
   const old = configSection(before, "constraints");
   for (const location of childrenNamed(configSection(after, "constraints"), "rsc_location")) {
@@ -71,7 +74,7 @@ export function addedPromotion(before: Element, after: Element): { resource: str
   return undefined;
 }
 
-/** A fence device, a connection or the machine of a guest node. */
+/** True for a resource that only a member can run: a fence device, a connection, or the machine of a guest node. */
 function needsMember(cib: Element, place: ResourcePlace): boolean {
   const { id } = place.element.attributes;
   const isPartOfNode = [...remoteNodes(cib).values()].some(({ name, host }) => id === name || id === host);
@@ -129,7 +132,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   );
 }
 
-/** A move to a node takes no instance of a plain clone off its other nodes. */
+/** A note if a clone has an instance on the target already: the move then takes no instance off its other nodes. */
 function cloneNotes({ resources }: ClusterStatus, place: ResourcePlace, node: string): string[] {
   const { id = "" } = place.element.attributes;
   const top = findStatus(resources, (place.parents[0] ?? place.element).attributes["id"] ?? "");
@@ -216,7 +219,10 @@ export function hostOf({ nodes }: ClusterStatus, node: string): string {
   return connection?.bundle === undefined ? node : (connection.hostNode ?? node);
 }
 
-/** The nodes on which a resource is active. What a bundle has inside counts for the nodes of its containers. */
+/**
+ * The nodes on which a resource is active, or `promoted`. A resource inside a bundle counts for the nodes of its
+ * containers.
+ */
 export function activeHosts(status: ClusterStatus, id: string, promoted: boolean): string[] {
   return activeNodes(findStatus(status.resources, id), promoted).map((node) => hostOf(status, node));
 }

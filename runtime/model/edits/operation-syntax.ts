@@ -15,7 +15,10 @@ export interface OperationSpec {
 /** An instance attribute of the operation; the other options are XML attributes. */
 export const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
-/** The scheduler reads timeouts as integers with a unit, and would ignore "0.5min" or "PT1M". */
+/**
+ * A duration of at least `leastMs`, as an integer with a unit. The scheduler would ignore "0.5min" or "PT1M" as a
+ * timeout.
+ */
 function duration(leastMs: number): ValueKind {
   return {
     wanted: `a duration${leastMs > 0 ? " above 0" : ""}, such as "500ms", "20s" or "5min"`,

@@ -39,6 +39,7 @@ export interface OperationOwner {
   /** The timeouts that its agent advises. */
   readonly advised: Readonly<Record<string, string>>;
   readonly defaults: DefaultTimeout;
+  /** The operations of its template. */
   readonly template?: readonly Element[];
   readonly fresh: IdMaker;
 }
@@ -125,6 +126,7 @@ class Editor {
       return undefined;
     }
 
+    // No monitor is singled out, so change the interval of those that no other spec has changed.
     const open = all.filter((one) => !this.changed.has(one));
     if (open.length === 0) return this.add(spec);
     const promoted = open.filter(isForPromoted);
@@ -161,6 +163,7 @@ class Editor {
     return undefined;
   }
 
+  /** Copies the template's operations of that name into the resource, so that they can be changed. */
   #copyInherited(spec: OperationSpec): void {
     const { id, template = [], fresh } = this.#owner;
     const copy = (part: Element): Element => {
@@ -174,6 +177,9 @@ class Editor {
     this.operations.push(...inherited.filter(({ attributes }) => attributes["name"] === spec.name).map(copy));
   }
 
+  /**
+   * Sets options of an operation. An empty value deletes the option, and an empty timeout restores the advised timeout.
+   */
   #change(operation: Element, { [CHECK_LEVEL]: level, ...options }: OperationSpec["options"], isNew = false): void {
     const { agent, advised, defaults, fresh } = this.#owner;
     const { id = "", name = "" } = operation.attributes;

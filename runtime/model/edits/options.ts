@@ -64,7 +64,9 @@ export function parametersOf({ element: owner, path }: ResourcePlace): OptionTar
   return { owner, path, set: "instance_attributes", newSetId: `${owner.attributes["id"]}-instance_attributes` };
 }
 
-/** What a resource or one of its instances sets itself, without a template, a rule or an id-ref. */
+/**
+ * A parameter that a resource sets itself, without a template, a rule or an id-ref. `resource` may be an instance id.
+ */
 export function ownParameter(cib: Element, resource: string, name: string): string | undefined {
   const place = resourcePlaces(cib).get(baseId(resource));
   return place && readOption(parametersOf(place), name);

@@ -20,13 +20,16 @@ import { abridged } from "../values/wording.ts";
 /** No edits means that the CIB is already in the requested state. */
 export interface EditPlan {
   readonly edits: readonly CibEdit[];
-  /** What is sent if there are no edits, instead of `CONFIRMATION`. A change of the status must not need quorum. */
+  /**
+   * The edits to send instead of `CONFIRMATION` (cib/confirmation.ts) if `edits` is empty. That request needs quorum,
+   * which a change of the status must not.
+   */
   readonly confirmation?: readonly CibEdit[];
   /** One sentence for the user. */
   readonly summary: string;
   /** Side effects and remaining obstacles. */
   readonly notes: readonly string[];
-  /** Those of the notes that warn of a risk. The others report what was done, so a preview leaves them out. */
+  /** The notes that warn of a risk. The other notes report what was done, so a preview leaves them out. */
   readonly cautions?: readonly string[];
 }
 
@@ -79,7 +82,7 @@ export interface ResourcePlace {
   readonly path: CibPath;
   /** Enclosing clone and group, outermost first. */
   readonly parents: readonly Element[];
-  /** Also if only its template says so. */
+  /** True also if only its template has the class stonith. */
   readonly isFenceDevice: boolean;
 }
 
@@ -164,7 +167,10 @@ export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
   return nodePlaces(cib).find((place) => place.name === name) ?? findNodeAmong(allNodes(cib), name);
 }
 
-/** A remote or guest node gets its <node> with its first permanent attribute. */
+/**
+ * The <node> element of a node, or a new one. A remote or guest node gets its <node> with its first permanent
+ * attribute.
+ */
 export function nodeEntry({ element: listed, id, name }: AnyNode): Element {
   return listed ?? element("node", { type: "remote", id, uname: name });
 }

@@ -1,4 +1,5 @@
-// Edits of the plugin lock: add, update, approve, roll back, remove.
+// Edits of the plugin lock, the CIB's record of each plugin's digest and permissions (records/plugin-lock.ts): add,
+// update, approve, roll back, remove.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -50,8 +51,8 @@ function put(cib: Element, entry: LockedPlugin, summary: string): EditResult {
 }
 
 /**
- * Adds the records of a plugin's parameters and traits to a change of its entry. A rollback keeps them: they cover both
- * versions.
+ * Extends a change of a plugin's lock entry by the records of its parameters and traits. A rollback keeps these
+ * records, because they cover both versions. `added`: the parameters that this version adds.
  */
 export function withPluginRecords(
   cib: Element,
@@ -70,7 +71,7 @@ export function withPluginRecords(
   const record = (property: string, value: string | undefined) =>
     value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
   const traits = record(traitsProperty(entry), nextTraitsValue(cib, entry, plugin));
-  // An older release has installed this version without its traits.
+  // If the entry is unchanged, the traits may still be missing: an older release installs a plugin without them.
   if (change.edits.length === 0)
     return traits.length === 0 ? change : plan(traits, `The traits of the ${kind} ${name} are recorded now.`);
 

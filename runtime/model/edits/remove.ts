@@ -53,7 +53,7 @@ export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused 
   return { element, path, parents, isFenceDevice: place.isFenceDevice && element === place.element };
 }
 
-/** Each group member depends on the ones before it. */
+/** Describes the members that follow a resource in its group. Each group member depends on the members before it. */
 function groupDependents({ element, parents }: ResourcePlace): string[] {
   const group = parents.at(-1);
   if (group?.name !== "group") return [];
@@ -122,7 +122,9 @@ function dependentsOf(constraint: Element, left: Element, ids: ReadonlySet<strin
   return stay.length === 0 ? undefined : `${stay.map((one) => `"${one}"`).join(", ")} in a resource set with it`;
 }
 
-/** With fencing on and no device, the cluster starts nothing. */
+/**
+ * Describes the loss if `ids` has the last fence devices: with fencing on and no device, the cluster starts nothing.
+ */
 function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
   const configuration = configurationAt(cib, lastWritten(cib));
   const devices = fenceDevicesOf(configuration);

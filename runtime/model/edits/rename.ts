@@ -1,5 +1,5 @@
-// `resource rename`: changes the id of a resource and every reference to it. It refuses a resource whose id is also the
-// key of something that a change of the configuration cannot move.
+// `resource rename`: changes the id of a resource and every reference to it. It refuses a resource if state that a
+// change of the configuration cannot move is stored under its id, such as an agent's shared record.
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { configurationOf } from "../../kernel/cib/rebase.ts";
@@ -18,14 +18,17 @@ import { readResourcePattern } from "../values/pattern.ts";
 import { refusedId } from "./new-elements.ts";
 import { type EditResult, findResource, plan, type Refused, type ResourcePlace, withCautions } from "./plan.ts";
 
-/** Each maps an old name to the new one, and any other to itself. */
+/** Each function maps an old name to the new name, and any other name to itself. */
 interface Mapping {
   readonly id: (id: string) => string;
   /** The node of a replica is named after its bundle. */
   readonly node: (name: string) => string;
 }
 
-/** The cluster knows what runs by the id of a primitive, or of a bundle. That of a group or a clone is only a name. */
+/**
+ * True for a primitive or a bundle, whose id identifies what runs on the nodes. The id of a group or a clone is only a
+ * name.
+ */
 export function runsUnderId({ name }: Element): boolean {
   return name === "primitive" || name === "bundle";
 }
@@ -74,7 +77,10 @@ function references({ name, attributes }: Element, mapping: Mapping, parent: str
 const SCORE_NAME = new RegExp(`^${PROMOTION_SCORE}([^:]+)`);
 const ID_IN_XPATH = new RegExp(`(?<=@(?:id|${RESOURCE_ATTRIBUTES.join("|")})\\s*!?=\\s*['"])[^'"]+`, "g");
 
-/** `resource clear` finds a move by its id, which contains that of the resource. */
+/**
+ * Renames the constraint of a `resource move`. Its id contains the id of the resource, and `resource clear` finds it by
+ * that.
+ */
 function renamedMove(next: Element, before: Element): Element {
   const [kind] = /^cli-(?:prefer|ban|handover)-/.exec(idOf(before)) ?? [];
   if (kind === undefined) return next;
@@ -120,6 +126,7 @@ function keyedState(cib: Element, resource: Element, to: string): string | undef
   return written && `An agent keeps state under this id (${written.attributes["name"]}), and would lose it.`;
 }
 
+/** Why a constraint prevents the rename, if one does. */
 function keyedConstraint(cib: Element, { element, parents }: ResourcePlace, to: string): string | undefined {
   const from = idOf(element);
   const fence = constraintsOf(cib).find((one) => isDrbdFence(one) && one.attributes["rsc"] === from);
@@ -133,6 +140,7 @@ function keyedConstraint(cib: Element, { element, parents }: ResourcePlace, to: 
   );
 }
 
+/** Whether a constraint's `rsc-pattern` treats the two ids differently. */
 function tellsApart(constraint: Element, from: string, to: string): boolean {
   const source = constraint.attributes["rsc-pattern"];
   const read = source === undefined ? undefined : readResourcePattern(source);
@@ -149,7 +157,10 @@ function mentions(text: string, id: string): boolean {
   return text.includes(id) && words(text).includes(words(id));
 }
 
-/** No agent declares that a parameter names a resource, so such a value is left to the operator. */
+/**
+ * Warns of each place that still mentions the old id. No agent declares that a parameter names a resource, so such a
+ * value is left to the operator.
+ */
 function mentionWarnings(configuration: Element, from: string): string[] {
   const places = subtree(configuration).flatMap((owner) => {
     const { xpath = "", attribute = "" } = owner.attributes;

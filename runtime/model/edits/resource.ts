@@ -24,8 +24,8 @@ export function startEdits(cib: Element, id: string, selected: readonly string[]
     };
   }
   const optionTarget = metaTarget(place);
-  const ordered = readOption(defaultsTarget(cib), "target-role")?.toLowerCase() === "stopped";
-  const edits = ordered
+  const isStoppedByDefault = readOption(defaultsTarget(cib), "target-role")?.toLowerCase() === "stopped";
+  const edits = isStoppedByDefault
     ? setOption(cib, optionTarget, "target-role", "Started")
     : deleteOption(optionTarget, "target-role");
   const notes = membersBelow(place.element)
@@ -50,7 +50,8 @@ export function stopEdits(cib: Element, id: string): EditResult {
 
 function stopNotes(cib: Element, place: ResourcePlace): string[] {
   const id = idOf(place.element);
-  // Deleting this role would let the next start promote the member.
+  // A member's own target-role=Unpromoted is left in place, because deleting it would let the next start promote the
+  // member.
   const notes = overridesBelow(cib, place, "target-role", isUnpromotedRole).map(({ owner }) => {
     const member = owner?.attributes["id"];
     return `"${member}" in "${id}" keeps running, because it has its own target-role. Run "systole resource stop ${member}".`;
@@ -75,7 +76,10 @@ function isActiveRole(role: string): boolean {
   return sameText(role, "Started") || isPromotedRole(role);
 }
 
-/** The members whose own value of a meta attribute overrides this resource's. A fence device may keep its value. */
+/**
+ * The members whose own value of a meta attribute passes `isMeant`, and so overrides this resource's. Fence devices are
+ * left out, and keep their value.
+ */
 function overridesBelow(
   cib: Element,
   { element }: ResourcePlace,
@@ -111,8 +115,8 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
     };
   }
 
-  const isOtherwise = isFalse(readOption(defaultsTarget(cib), "is-managed"));
-  const edits = isOtherwise
+  const isUnmanagedByDefault = isFalse(readOption(defaultsTarget(cib), "is-managed"));
+  const edits = isUnmanagedByDefault
     ? setOption(cib, optionTarget, "is-managed", "true")
     : deleteOption(optionTarget, "is-managed");
   const notes = membersBelow(place.element)

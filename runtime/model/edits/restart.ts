@@ -55,7 +55,7 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
   };
 }
 
-/** The resource, if the edit is a mark of `restartEdits` and nothing else. */
+/** The resource that an edit restarts, if the edit is exactly the mark that `restartEdits` writes. */
 export function restartedResource({ path, attributes }: Extract<CibEdit, { edit: "set" }>): string | undefined {
   const [resource, operation] = path.slice(-2);
   const isMark = Object.keys({ ...MARK, ...attributes }).every((name) => attributes[name] === MARK[name]);
@@ -79,7 +79,7 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   );
 }
 
-/** The primitive of a history. A bundle restarts by its containers. */
+/** The resource to which a restart of this history belongs: its primitive, or the bundle of a container. */
 function ownerOf(cib: Element, { attributes: { id = "" } }: Element): string {
   const implicit = implicitResource(cib, id);
   return implicit?.kind === "container" ? implicit.bundle : baseId(id);
@@ -93,7 +93,10 @@ function hasStarted(resource: Element): boolean {
   });
 }
 
-/** The entries of a live migration outlast every later stop and start, so they count only until the next operation. */
+/**
+ * The entries of a history that tell how the resource was started. The entries of a live migration outlast every later
+ * stop and start, so they count only until the next operation.
+ */
 function recordsOfStart({ children }: Element): Element[] {
   const entries = children.filter(
     (entry) => entry.attributes["interval"] === "0" && !idOf(entry).includes("_last_failure_"),

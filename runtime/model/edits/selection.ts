@@ -30,9 +30,9 @@ export interface Selection {
 
 interface EditSelection extends Selection {
   /**
-   * For an edit that starts or manages: whether a resource itself has the setting that the edit undoes. `all` also
-   * selects such members of groups and clones. The edit cannot harm a fence device, so it also applies to a group that
-   * has one beside its services.
+   * Set for an edit that starts or manages resources. It tests whether a resource itself has the setting that the edit
+   * undoes, and `all` then also selects such members of groups and clones. Such an edit cannot harm a fence device, so
+   * it also applies to a group that has a device beside its services.
    */
   readonly undoes?: ((resource: Element) => boolean) | undefined;
 }
@@ -61,6 +61,7 @@ export function selectResources(cib: Element, wanted: EditSelection): readonly s
     return [resource.id, ...(parents ?? []).map(idOf)];
   };
 
+  // A member of a group or clone is a candidate only for ids and tags, or if `all` must undo its own setting.
   const isCandidate = (resource: ResourceStatus): boolean => {
     if (tag !== undefined || ids.length > 0 || outermost.has(resource)) return true;
     const element = resourcePlaces(cib).get(resource.id)?.element;
@@ -80,7 +81,10 @@ export function selectResources(cib: Element, wanted: EditSelection): readonly s
   return { refused: 'No resource matches. "systole resource list" shows all.' };
 }
 
-/** A group that contains a fence device stands for its other members. */
+/**
+ * Leaves fence devices out of a selection. A group that contains a device is replaced by its other members. With
+ * `undoes`, the group itself stays too.
+ */
 function servicesIn(resource: ResourceStatus, wanted: EditSelection): ResourceStatus[] {
   const hasDevice = withMembers(resource).some(({ agent = "" }) => agent.startsWith("stonith:"));
   if (!hasDevice) return [resource];

@@ -1,6 +1,6 @@
 // Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status
-// section; the cluster protects it there (records/ticket-record.ts).
-// Source of the format: <ticket_state> as Pacemaker's crm_ticket writes it.
+// section, where the cluster protects it (records/ticket-record.ts). booth is the external daemon that grants tickets
+// for a limited time, called a lease.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -120,13 +120,16 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
   }[request];
   const edits: CibEdit[] = [{ edit: "set", path: ticketPath(name), attributes }];
 
-  // A withdrawal always changes the record: even with quorum here, an absent node may have a grant.
+  // A revoke or standby is always written: even with quorum here, an absent node may have a grant.
   if (!isUnchanged || request === "revoke" || request === "standby") return plan(edits, summary, notes);
-  // Any write to a ticket that is not granted would count as a withdrawal.
+  // Confirm only a granted ticket by writing it. Any write to a ticket that is not granted would count as a withdrawal.
   return { ...plan([], summary, notes), confirmation: granted ? edits : [] };
 }
 
-/** A grant leaves a running lease in place, because booth gives the ticket to another site when that ends. */
+/**
+ * A note that the ticket still expires. A grant leaves a running lease in place, because booth gives the ticket to
+ * another site when the lease ends.
+ */
 function leaseNotes({ name, leaseEndEpochSeconds }: Ticket): string[] {
   if (leaseEndEpochSeconds === undefined) return [];
 

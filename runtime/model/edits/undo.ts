@@ -52,6 +52,8 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
 
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
+  // An undo must not roll back safety state (records/safety-state.ts) or DRBD's fence constraints, except the plugin
+  // lock.
   const safe = keepSafetyState(withChildren(now, [merged]), now, isOfLock);
   const { cib, kept: fences } = keepDrbdFences(safe.cib, now);
   const kept = [...safe.kept, ...fences];
@@ -67,7 +69,10 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   };
 }
 
-/** A deletion first disables the resource, in a change of its own. */
+/**
+ * A note for each resource that comes back disabled. That happens because a deletion first disables the resource, in a
+ * separate change.
+ */
 function disabledNotes(now: Element, next: Element): string[] {
   const present = resourcePlaces(now);
   return [...resourcePlaces(next)]
@@ -81,6 +86,7 @@ function lockEdits(now: Element, wanted: Element): CibEdit[] {
   return recordEdits(wanted, from, to);
 }
 
+/** The attributes of <cib>, without the STAMPS. */
 function without(cib: Element): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(cib.attributes).filter(([name]) => !STAMPS.has(name)));
 }

@@ -1,13 +1,20 @@
-// Compares boots of machines, each written as MACHINE.BOOT (os/boot-id.ts), and reads the marks that name one.
+// Compares boots of machines, each identified as MACHINE.BOOT (os/boot-id.ts), and reads the CIB attributes that name a
+// boot. An incarnation is one run of a node's process.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import { nodeState } from "../cib/status-section.ts";
 
-/** In <node_state>, by the node itself. It may name a later incarnation than the <node_state> describes. */
+/**
+ * The attribute of <node_state> in which a node reports its own boot mark. It may name a later incarnation than the
+ * <node_state> describes.
+ */
 export const BOOT = "systole-boot";
 
-/** INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is unknown. */
+/**
+ * An incarnation with the boot in which it ran. Written as INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot
+ * is unknown.
+ */
 export interface BootMark {
   /** NaN without a mark. */
   readonly incarnation: Incarnation;
@@ -30,8 +37,8 @@ export function statusBoot(cib: Element, id: string): string {
 }
 
 /**
- * Only `rebooted` proves that all programs of the earlier boot have ended. After `replaced`, the node's new machine has
- * none of them, but the earlier machine may still run.
+ * Compares two boots of a node. Only `rebooted` proves that all programs of the earlier boot have ended. After
+ * `replaced`, the node has a new machine without them, but the earlier machine may still run.
  */
 export function compareBoots(before = "", now = ""): "unknown" | "same" | "rebooted" | "replaced" {
   if (before === "" || now === "") return "unknown";

@@ -1,4 +1,5 @@
-// The record of a manual confirmation names its operator in place of a fence device.
+// An operator can confirm by hand that a node is off. The fencing record of such a confirmation names the operator in
+// place of a fence device.
 
 const PREFIX = "the word of ";
 
@@ -6,7 +7,7 @@ export function confirmationDevice(who: string): string {
   return `${PREFIX}${who}`;
 }
 
-/** Undefined if the record is that of a fence. */
+/** The operator who confirmed that the node is off. Undefined if the record is that of a real fence. */
 export function confirmerOf(record: {
   readonly device?: string | undefined;
   readonly cause?: { readonly code: string } | undefined;

@@ -1,4 +1,6 @@
-// What a member reports of its restart, and whether probes can then replace its fence. See docs/internals/node-states.md.
+// Reads what a member reports after it has restarted without a clean stop, and decides whether probes can replace its
+// fence. They can if the node has its start records (its own list of the services that it started), and each probe
+// gives an answer. See docs/internals/node-states.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
@@ -7,7 +9,10 @@ import { type Entry, entriesOf, historiesOf, isProbe, STATUS } from "../history/
 import { isUncallable, isUnreadable, PROGRESS } from "../history/stop-rules.ts";
 import { verdictOf } from "../history/verdict.ts";
 
-/** In <node_state>, by the node itself: INCARNATION.SINCE, then ".programs" or ".loop.EPOCH_SECONDS". Not from 0.3.0. */
+/**
+ * The attribute of <node_state> in which a node reports its restart: INCARNATION.SINCE, then ".programs" or
+ * ".loop.EPOCH_SECONDS". Nodes of 0.3.0 do not write it.
+ */
 export const RESTART = "systole-restart";
 
 /** This many restarts without a clean stop within the period are a crash loop. */
@@ -17,9 +22,9 @@ export const LOOP_PERIOD_MS = 600_000;
 export interface RestartReport {
   /** The node has the start records of this incarnation and of all later ones. */
   readonly since: Incarnation;
-  /** It could not end all programs of their unfinished operations. */
+  /** The node could not end all programs of the unfinished operations of those incarnations. */
   readonly hasPrograms?: boolean | undefined;
-  /** When it started, if that was in a crash loop. */
+  /** When the node started, if that was in a crash loop. */
   readonly loopEpochSeconds?: number | undefined;
 }
 
@@ -68,14 +73,20 @@ export function restartIn(state: Element | undefined): (RestartReport & { incarn
   };
 }
 
-/** A fault that leaves the node unable to end an unfinished operation. `earlier`: the incarnation that did not stop. */
+/**
+ * Why the node cannot be sure that its unfinished operations have ended, if so. `earlier`: the incarnation that did not
+ * stop cleanly.
+ */
 function blindnessOf(state: Element | undefined, earlier: Incarnation): RestartFault | undefined {
   const report = restartIn(state);
   if (report === undefined || report.since > earlier) return "no-records";
   return report.hasPrograms ? "programs" : undefined;
 }
 
-/** A crash loop lapses if the node has run for a whole period. */
+/**
+ * Why a restarted node must be fenced. Undefined if probes suffice. A crash loop lapses once the node has run for a
+ * whole period.
+ */
 export function restartFaultOf(
   state: Element | undefined,
   earlier: Incarnation,
@@ -86,12 +97,16 @@ export function restartFaultOf(
   return blindnessOf(state, earlier) ?? (hasDoubts(state, earlier) ? "probe" : isLoop ? "crash-loop" : undefined);
 }
 
-/** Whether only the fence of a restarted node can settle what this entry of its history has found. */
+/**
+ * Whether this history entry is a probe that leaves open if a service of a restarted node runs, so that only a fence
+ * can settle it.
+ */
 export function isInDoubt(entry: Entry, state: Element | undefined, earlier: Incarnation): boolean {
   if (!isProbe(entry) || entry.status === STATUS.pending) return false;
 
   const { [PROGRESS]: progress, "exit-reason": reason } = entry.element.attributes;
   if (isUncallable(reason)) return true;
+  // Otherwise only the failed probe of a service that the node had started matters.
   if (progress !== "start" || verdictOf(entry, true) !== "failed") return false;
   return entry.status !== STATUS.done || isUnreadable(reason) || blindnessOf(state, earlier) !== undefined;
 }

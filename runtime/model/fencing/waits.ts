@@ -1,4 +1,5 @@
-// The coordinator's mark on a member that answers, and must not be fenced now. The scheduler and the status read it.
+// The mark with which the coordinator says that a member is due to be fenced, but still responds and must not be fenced
+// now. The scheduler and the status read it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
@@ -11,10 +12,15 @@ import { sameText } from "../values/text.ts";
 import { parseBootMark } from "./boots.ts";
 import { isInDoubt } from "./restarts.ts";
 
-/** In the <node_state> of a member with a failed stop, or with a fault in its restart. */
+/**
+ * An attribute of the <node_state> of a member with a failed stop, or with a `RestartFault`. Its value is the obstacle.
+ */
 export const FENCE_WAITS = "systole-fence-waits";
 
-/** `quorum`: the others would lose it. `maintenance`: of the node or the cluster. `turn`: another member is fenced first. */
+/**
+ * Why the fence waits. `quorum`: the other members would lose quorum. `maintenance`: the node or the cluster is in
+ * maintenance. `turn`: another member is fenced first.
+ */
 const FENCE_OBSTACLES = ["quorum", "maintenance", "turn"] as const;
 export type FenceObstacle = (typeof FENCE_OBSTACLES)[number];
 
@@ -26,7 +32,10 @@ export function isHeldByMaintenance(cib: Element, configuration: Configuration, 
   return propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId);
 }
 
-/** Of an online member that has restarted: the earlier incarnation, until probes or a fence have accounted for it. */
+/**
+ * The earlier incarnation of an online member that has restarted, until probes or a fence have accounted for its
+ * services.
+ */
 export function unsettledIncarnation(state: Element | undefined): Incarnation | undefined {
   const { incarnation } = parseBootMark(state?.attributes[OPEN_INCARNATION]);
   return incarnation < Number(state?.attributes[INCARNATION]) ? incarnation : undefined;

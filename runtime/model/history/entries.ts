@@ -23,19 +23,28 @@ export interface Entry {
   readonly element: Element;
 }
 
-/** Attributes of an orphan's <lrm_resource>: the settings of its stop when it was deleted. */
+/**
+ * Attributes of the <lrm_resource> of an orphan (a deleted resource that still runs): the timeout and the on-fail that
+ * its stop had when it was deleted.
+ */
 export const ORPHAN_TIMEOUT = "systole-stop-timeout";
 export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
-/** Attributes of an <lrm_resource> until its next result. Each names the other end of a live migration. */
+/**
+ * Attributes that an <lrm_resource> has until its next result. Each names the node at the other end of a live
+ * migration.
+ */
 export const AWAITS_MIGRATION = "systole-awaits-migration";
 export const FAILED_MIGRATION = "systole-failed-migration";
-/** An attribute of an entry whose monitor could not tell, so that its result is only assumed. */
+/**
+ * An attribute of an entry whose monitor could not tell whether the service runs, so that its result is only assumed.
+ */
 export const ASSUMED = "systole-assumed";
 /** An attribute of <node_state>: the resources that may replace an orphan that the node leaves running. */
 export const SUCCESSORS = "systole-successors";
 /** An attribute of <node_state> while the node runs an orphan: its services, each after those that it depended on. */
 export const START_ORDER = "systole-start-order";
 
+/** The execution statuses of an operation (`op-status`), numbered as in Pacemaker. */
 export const STATUS = {
   pending: -1,
   done: 0,
@@ -80,7 +89,7 @@ export function recordedResult(entry: Element | undefined): number | undefined {
   return integer(entry?.attributes["rc-code"]);
 }
 
-/** Likewise its `status`. */
+/** Likewise, the `status` of an entry's element. */
 export function recordedStatus(entry: Element | undefined): number | undefined {
   return integer(entry?.attributes["op-status"]);
 }
@@ -91,7 +100,7 @@ export function historiesOf(nodeState: Element | undefined): readonly Element[] 
   return list === undefined ? [] : historiesIn(list);
 }
 
-/** Those that the earlier node_state did not have in the same place. It reads none of the others. */
+/** The histories that `earlier` did not have at the same position. The other histories are not read. */
 export function changedHistories(earlier: Element | undefined, nodeState: Element): readonly Element[] {
   const before = historyList(earlier)?.children ?? [];
   const after = historyList(nodeState)?.children ?? [];
@@ -130,7 +139,7 @@ export function isMigration(operation: string): boolean {
   return operation === "migrate_to" || operation === "migrate_from";
 }
 
-/** Notifications and cancellations say nothing about the resource. */
+/** Whether an entry says something about the state of the resource. Notifications and cancellations do not. */
 export function isTelling({ operation, status }: Entry): boolean {
   return operation !== "notify" && operation !== "cancel" && status !== STATUS.cancelled;
 }
@@ -186,7 +195,10 @@ function keyField(element: Element, position: number): string | undefined {
   return end < 0 ? key.slice(start) : key.slice(start, end);
 }
 
-/** Within one node. A pending entry has no call id. */
+/**
+ * Orders two entries of one node by their call ids. A pending entry has no call id, so it is ordered by transition and
+ * time.
+ */
 function compareEntries(a: Entry, b: Entry): number {
   if (a.callId >= 0 && b.callId >= 0) return a.callId - b.callId || a.epochSeconds - b.epochSeconds;
   return (
@@ -196,7 +208,10 @@ function compareEntries(a: Entry, b: Entry): number {
   );
 }
 
-/** Holds across nodes. The transitions of one coordinator are a better guide than the clocks. 0 if nothing tells. */
+/**
+ * Orders two entries, also of different nodes. The transition numbers of one coordinator decide, because they are more
+ * reliable than the clocks. 0 if nothing tells the order.
+ */
 export function compareWithoutCallIds(a: Entry, b: Entry): number {
   const isSameRun = keyField(a.element, COORDINATOR) === keyField(b.element, COORDINATOR);
   const byTransition = isSameRun ? transitionOf(a) - transitionOf(b) : 0;

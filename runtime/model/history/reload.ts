@@ -1,4 +1,4 @@
-// The operation as which a reload is recorded.
+// Decides as which operation a reload is recorded in the history.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { OCF } from "../cib/ocf-codes.ts";
@@ -6,9 +6,10 @@ import { entriesOf, isLastOperation } from "./entries.ts";
 import { plainResult } from "./verdict.ts";
 
 /**
- * A start, since the new parameters apply from then on. But that ends the promoted role in the history: the cluster
- * would promote the primary again, announce that to its replicas, and restart what follows it. OCF agents expect this
- * from Pacemaker; plugins are spared it.
+ * A reload is normally recorded as a start, since the new parameters apply from then on. But a start ends the promoted
+ * role in the history: the cluster would promote the primary again, announce that to its replicas, and restart what
+ * follows it. OCF agents expect this from Pacemaker. For a promoted instance of a plugin, the reload is recorded as a
+ * promote instead.
  */
 export function recordedReload(history: Element | undefined): "start" | "promote" {
   if (history?.attributes["provider"] !== "systole") return "start";

@@ -27,7 +27,10 @@ export interface Replay {
   failed: { readonly entry: Entry; readonly recovery: Recovery } | undefined;
   /** The last failure that the policy ignores. */
   ignored: Entry | undefined;
-  /** The last failure that a retry cannot cure. */
+  /**
+   * The last failure that a retry cannot cure, and whether it excludes the resource from the node or from the whole
+   * cluster.
+   */
   excludes: { readonly entry: Entry; readonly scope: Scope } | undefined;
   /** The operation in flight. */
   pending: Entry | undefined;
@@ -40,7 +43,7 @@ export interface Replay {
   readonly expired: Entry[];
 }
 
-/** "active" keeps an active role, and is the lowest active role otherwise. */
+/** What an entry does to the role. "active" keeps an active role, and turns Stopped into Started. */
 type Effect = Role | "active";
 
 /** The role after an operation, by its verdict. A monitor that succeeds reports the role itself. */
@@ -54,10 +57,10 @@ const EFFECTS: ReadonlyMap<string, { pending?: Effect; succeeded?: Effect; faile
   ["migrate_from", { succeeded: "Started", failed: "Started" }],
 ]);
 
-/** These outlast a recovery of the resource, until the failure is cleared or expires. */
+/** The recoveries that outlast a restart of the resource, until the failure is cleared or expires. */
 const LASTING: ReadonlySet<Recovery> = new Set(["stop", "standby", "fence"]);
 
-/** `entries` are in order, as `entriesOf` returns them. */
+/** Computes the state. `entries` must be in order, as `entriesOf` returns them. */
 export function replay(entries: readonly Entry[], policy: Policy): Readonly<Replay> {
   const state: Replay = {
     role: "Stopped",
@@ -90,7 +93,7 @@ export function replay(entries: readonly Entry[], policy: Policy): Readonly<Repl
   return state;
 }
 
-/** Not even on-fail=ignore makes up for it. */
+/** A missing agent excludes the node even with on-fail=ignore. */
 function isMissingAgent({ status }: Entry): boolean {
   return status === STATUS.notInstalled;
 }
@@ -164,7 +167,7 @@ function failureEffect(entry: Entry, recovery: Recovery): Effect {
   const isPromoted = result === OCF.promoted || result === OCF.failedPromoted;
   if (recovery === "ignore") return effects?.succeeded ?? (isPromoted ? "Promoted" : "active");
 
-  // The restart of its host stops it.
+  // With this recovery, the restart of the guest's machine or container stops the resource.
   if (operation === "stop" && recovery === "restart-host") return "Stopped";
   if (operation === "demote") return recovery === "block" ? "Promoted" : "Unpromoted";
   return isPromoted ? "Promoted" : (effects?.failed ?? "active");

@@ -1,5 +1,5 @@
-// The exceptions to "a failed stop leads to on-fail", as the history shows them. The scheduler and the status both read
-// them here. docs/operate/fencing.md has the decision table.
+// A failed stop normally leads to the operation's on-fail, by default a fence. This module reads the exceptions from
+// the history, for both the scheduler and the status. docs/operate/fencing.md has the decision table.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
@@ -9,27 +9,37 @@ import { nodeStates } from "../cib/status-section.ts";
 import { neverRun } from "../records/never-run.ts";
 import { historiesOf, isLastOperation } from "./entries.ts";
 
-/** How far a node has come with a service that no monitor has seen running there. */
+/**
+ * How far a node has come with a service that no monitor has seen running there: it has only probed the service, or has
+ * tried to start it.
+ */
 export type Progress = "probe" | "start";
 
-/** The attribute of a failed stop's or monitor's entry that has the progress. */
+/** The attribute that holds the `Progress`, in the entry of a failed stop or monitor. */
 export const PROGRESS = "systole-progress";
 
 /** Begins the reason of a result for which the agent did not run, although its service may. */
 export const UNCALLABLE = "Its agent cannot be called:";
 
-/** The mark is part of the reason, because members and remote nodes of every release pass that on. */
+/**
+ * Whether an exit reason says that the agent was not called. The mark is part of the reason, because members and remote
+ * nodes of every release pass the reason on.
+ */
 export function isUncallable(reason: string | undefined): boolean {
   return reason?.startsWith(UNCALLABLE) === true;
 }
 
-/** Begins the reason of a probe in which the agent of a recorded service has run, but given no verdict. */
+/**
+ * Begins the reason of a probe whose agent has run, but could not tell the state of a service that the node has a start
+ * record for.
+ */
 export const UNREADABLE = "It may still run here, and its agent cannot tell.";
 
 export function isUnreadable(reason: string | undefined): boolean {
   return reason?.startsWith(UNREADABLE) === true;
 }
 
+/** A failed operation that has not been recovered from. */
 export interface OpenFailure {
   readonly entry: Element;
   /** Without an instance number. */
@@ -41,8 +51,9 @@ export interface OpenFailure {
 }
 
 /**
- * Defined if the failure only blocks its resource. A fence would not help: the cause is most likely a mistake in the
- * resource, which the next node has too.
+ * Returns the progress if a failure only blocks its resource, and does not get the node fenced. That applies to a
+ * resource that has never run (records/never-run.ts) and has no on-fail for its stop. A fence would not help: the cause
+ * is most likely a mistake in the resource, which the next node has too.
  */
 export function sparedProgress(cib: Element, { entry, resource, hasLeft, onFail }: OpenFailure): Progress | undefined {
   const { operation, [PROGRESS]: progress } = entry.attributes;
@@ -55,6 +66,7 @@ export function sparedProgress(cib: Element, { entry, resource, hasLeft, onFail 
   return isFinal && progress === "probe" ? progress : undefined;
 }
 
+/** The resources whose last operation on a node is a failed stop with a `Progress`. */
 const blockedOn = memoize((state: Element): ReadonlySet<string> => {
   const isBlocking = (entry: Element) =>
     isLastOperation(entry) && entry.attributes["operation"] === "stop" && PROGRESS in entry.attributes;

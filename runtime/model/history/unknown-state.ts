@@ -1,4 +1,5 @@
-// The names and texts for a monitor that cannot tell. services/executor/unknown-states.ts has the rules.
+// The names and texts for a monitor that cannot tell whether its service runs. services/executor/unknown-states.ts has
+// the rules.
 
 import type { Report } from "../records/resource-report.ts";
 

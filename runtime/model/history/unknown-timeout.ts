@@ -1,4 +1,4 @@
-// Reads how long the monitor of a resource may be unable to tell.
+// Reads how long the monitor of a resource may be unable to tell whether the service runs, before it counts as failed.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";

@@ -42,7 +42,10 @@ export function plainResult({ result }: Entry): number {
   return withoutDegradation(result);
 }
 
-/** An administrator may stop a resource that is not `managed` without making it fail. */
+/**
+ * What an entry's result means. If the resource is not `managed`, "not running" is no failure, because an administrator
+ * may stop it.
+ */
 export function verdictOf(entry: Entry, managed: boolean): Verdict {
   if (entry.status === STATUS.pending) return "pending";
 
@@ -60,7 +63,7 @@ function isUnusable(entry: Entry): boolean {
   return status === STATUS.notInstalled || result === OCF.notInstalled || result === OCF.invalidParameter;
 }
 
-/** Undefined for a failure that a retry may cure. */
+/** Where a retry of a failed operation is pointless. Undefined for a failure that a retry may cure. */
 export function scopeOf(failure: Entry): Scope | undefined {
   if (!hasAnswered(failure)) return SCOPE_BY_STATUS.get(failure.status);
   // An agent can run a service without being able to monitor it.

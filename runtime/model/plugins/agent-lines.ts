@@ -16,7 +16,8 @@ const MARKED = new RegExp(`^${MARK}`);
 const LINE = new RegExp(String.raw`${MARK}[^\n]*\n`, "g");
 
 /**
- * Ends the name of a page that has only an agent's lines, because its service writes to a `logFile`. No id has a space.
+ * Ends the name of a page of output that has only an agent's lines, because its service writes to a `logFile`. It
+ * cannot collide with a resource id, which has no space.
  */
 export const AGENT_PAGE_SUFFIX = " (agent)";
 
@@ -46,7 +47,7 @@ export function interruptedLine(output: string): string {
   return ofService.slice(ofService.lastIndexOf("\n") + 1);
 }
 
-/** Rejoins each line that the agent has interrupted, and puts it after the agent's. */
+/** Rejoins each line of the service that the agent has interrupted, and puts it after the agent's lines. */
 export function withWholeLines(output: string): string {
   let whole = "";
   let unfinished = "";

@@ -18,7 +18,10 @@ interface ForeignAgent extends KnownTraits {
   readonly peerAttributes?: readonly string[];
 }
 
-/** Both patterns are regular expressions. Spaces separate the alternatives of `types`. */
+/**
+ * An agent matches a row if its name is `prefix` followed by one of `types`. Both are regular expressions, and spaces
+ * separate the alternatives of `types`.
+ */
 type Row = readonly [prefix: string, types: string, facts: ForeignAgent];
 
 const HEARTBEAT = "ocf:heartbeat:";

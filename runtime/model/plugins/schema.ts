@@ -27,7 +27,10 @@ const parameterSchema = closed({
 });
 export type ParameterDescription = Immutable<Static<typeof parameterSchema>>;
 
-/** Documented in the SDK. Open, because a later release may record more. */
+/**
+ * The traits of a plugin, as documented in the SDK. Unknown members are allowed, because a later release may record
+ * more.
+ */
 export const traitsSchema = Type.Object({
   stateless: Type.Optional(Type.Boolean()),
   passive: Type.Optional(Type.Boolean()),
@@ -127,7 +130,7 @@ export const verificationSchema = closed({
 export type PluginVerification = Immutable<Static<typeof verificationSchema>>;
 export type PluginFinding = PluginVerification["findings"][number];
 
-/** One observation by the current and the new version. */
+/** The same check, made by the current and by the new version of a plugin. */
 const comparisonSchema = closed({
   /** Id of the resource or device; `NODE through DEVICE` for a power reading. */
   subject: Type.String(),

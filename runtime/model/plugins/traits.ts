@@ -1,5 +1,6 @@
-// The traits of any agent or fence device: a bundled plugin, a plugin in the lock, or a foreign agent. They depend only
-// on the release and the configuration, so all nodes and offline tools agree.
+// Looks up the traits of any agent or fence device: facts about it, such as `stateless`. They come from a bundled
+// plugin, a plugin in the lock (records/plugin-lock.ts), or the table of other agents (foreign-agents.ts). They depend
+// only on the release and the configuration, so all nodes and offline tools agree.
 //
 // Format: a property systole-traits-KIND-NAME beside the plugin's entry in the lock, with a JSON object that has the
 // traits of its versions by digest.
@@ -19,12 +20,13 @@ import { BUNDLED_TRAITS } from "./bundled-traits.ts";
 import { foreignAgent } from "./foreign-agents.ts";
 import { type KnownTraits, knownTraitsSchema, type PluginDescription } from "./schema.ts";
 
+/** A trait whose value is the name of a parameter, such as `addressParameter`. */
 export type ParameterTrait = Extract<keyof Traits, `${string}Parameter`>;
 type Declaration = Pick<PluginDescription, "traits" | "parameters">;
 
 const NO_PROPERTIES = element("crm_config");
 
-/** By agent. Foreign agents are added as they are looked up. */
+/** The traits by agent, for one <crm_config>. Foreign agents are added as they are looked up. */
 const traitsUnder = memoize((properties: Element) => {
   const added = lockIn(properties).plugins.flatMap((plugin) => {
     const { kind, name, current } = plugin;
@@ -70,6 +72,7 @@ export function unitNameOf(
   return traitValues(traits, "unitParameter", parameters)[0];
 }
 
+/** A plugin's traits, with the defaults and former names of the parameters that the traits name. */
 export function knownTraitsOf({ traits, parameters }: Declaration): KnownTraits | undefined {
   if (traits === undefined) return undefined;
 

@@ -17,7 +17,7 @@ import { isTrue, parseBoolean } from "../values/text.ts";
 
 /** The prefix of the records, which end with the name of the property. */
 export const ACTIVATION_PREFIX = "systole-activated-";
-/** Every release writes it when a cluster first forms. */
+/** The property by which a CIB is recognised as a cluster's. Every release writes it when a cluster first forms. */
 const CLUSTER_MARK = "systole-voters";
 
 /** A cluster property with a value that earlier releases ignored. */
@@ -84,7 +84,7 @@ interface Pair {
   readonly id: string;
 }
 
-/** Rules do not count: a setting is dormant at all times or at none. */
+/** All cluster properties, whatever their rules: a setting is dormant at all times or at none. */
 function pairsOf(configuration: Element): Pair[] {
   return flatMap(childrenNamed(childNamed(configuration, "crm_config"), "cluster_property_set"), (set) =>
     childrenNamed(set, "nvpair").map(({ attributes: { id = "", name = "", value = "" } }) => ({
@@ -125,7 +125,7 @@ function readCib(cib: Element): Reading {
   return read(configurationAt(cib, momentAt(0)).element);
 }
 
-/** Of an upgraded <configuration>. */
+/** The dormant settings of an upgraded <configuration>. */
 export function dormantSettings(configuration: Element): readonly LateSetting[] {
   return read(configuration).dormant;
 }
@@ -140,15 +140,15 @@ export function activationEdit(name: string): CibEdit {
   return { edit: "set", path, attributes: { name: `${ACTIVATION_PREFIX}${name}`, value: "true" } };
 }
 
-/** For a cluster that forms for the first time: all that it starts with counts. */
+/** The edits that activate all settings of a cluster that forms for the first time. */
 export function foundingActivations(cib: Element): CibEdit[] {
   const { settings, records } = readCib(cib);
   return settings.filter(({ name }) => !hasRecord(records, name)).map(({ name }) => activationEdit(name));
 }
 
 /**
- * Completes a change: a record for each setting that it does not merely carry over, and none for a setting that is
- * gone.
+ * Completes a change. Adds an activation record for each setting that the change brings in, and removes the records of
+ * settings that are gone. A dormant setting that the change merely carries over stays dormant.
  */
 export function withActivations(previous: Element, next: Element): Element {
   if (childNamed(previous, "configuration") === childNamed(next, "configuration")) return next;

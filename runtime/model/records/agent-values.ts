@@ -11,15 +11,18 @@ import type { KeptState } from "./safety-state.ts";
 
 interface Value {
   readonly pair: Element;
-  /** Of its set. */
+  /** The path of the pair's set. */
   readonly path: CibPath;
   readonly ownerKey: string;
 }
 
 interface Values {
-  /** By owner, kind of set and name: an agent's first write changes the id. */
+  /** By owner, kind of set and name. The id is no part of the key, because an agent's first write changes it. */
   readonly pairs: ReadonlyMap<string, Value>;
-  /** A resource may have moved into a group. */
+  /**
+   * The path of each owner, by `ownerKey`. Paths can differ between CIBs, because a resource may have moved into a
+   * group.
+   */
   readonly owners: ReadonlyMap<string, CibPath>;
 }
 
@@ -53,8 +56,8 @@ function isOfAgent(value: Value | undefined): boolean {
 }
 
 /**
- * `wanted` with the agents' values of `running`. If the CIB is known from which `wanted` was made, what the operator
- * changed since counts.
+ * Returns `wanted` with the agents' values of `running`. `base` is the CIB from which `wanted` was made, if known. A
+ * value that the operator has changed since `base` is not replaced.
  */
 export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptState {
   const ours = valuesOf(running);
@@ -67,8 +70,10 @@ export function keepAgentValues(wanted: Element, running: Element, base: Element
     const given = theirs.pairs.get(key);
     const known = present ?? given;
     if (known === undefined || !isOfAgent(known)) continue;
+    // The operator has edited this value.
     if (original !== undefined && textOf(original.pairs.get(key)) !== textOf(given)) continue;
     const owner = theirs.owners.get(known.ownerKey);
+    // Skip the value if its owner is deleted, or if `wanted` has it already.
     if (owner === undefined || (present && given && textOf(present) === textOf(given) && isOfAgent(given))) continue;
     const set = given?.path ?? [...owner, ...known.path.slice(-1)];
     const edited = applyEdits(cib, restoringEdits(cib, set, present, given));

@@ -14,9 +14,9 @@ const MARK = "systole-agent-";
 export const PROMOTION_SCORE = "master-";
 
 /**
- * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events,
- * SAPHana). A value that was written under Pacemaker or an earlier release has no mark, and neither has one that the
- * agent has deleted, or that a hook of SAP HANA has written through sudo.
+ * The names of the values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster,
+ * azure-events, SAPHana). They are recognised by name because the mark can be missing: if the value was written under
+ * Pacemaker or an earlier release, was deleted by the agent, or was written by a hook of SAP HANA through sudo.
  */
 const WELL_KNOWN =
   /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+|hana_.+_glob_(srHook|mts))$/;

@@ -1,12 +1,12 @@
-// The state of the link that a resource with `follow-carrier` needs, as a transient node attribute. It is absent while
-// the link is well.
+// The state of the network link that a resource with `follow-carrier` needs, as a transient node attribute. The
+// attribute is absent while the link is up and steady.
 
 export const FOLLOW_CARRIER = "follow-carrier";
 export const CARRIER_PREFIX = "systole-carrier-";
 
 /**
- * `unsteady`: it has lost its carrier a moment ago, or has not had it back for long. `down`: it has none, or does not
- * exist.
+ * `unsteady`: the link lost its carrier a moment ago, or has not had it back for long. `down`: the link has no carrier,
+ * or does not exist.
  */
 export type CarrierState = "unsteady" | "down";
 

@@ -16,8 +16,8 @@ export const SECRET_REQUEST = "secret:";
 
 export const SECRET_NAME_PATTERN = "^[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
 /**
- * Also admits the keys of remote nodes. Their leading dot keeps them apart from every name that a client or a reference
- * may use.
+ * The names that members store: those of secrets, and those of the keys of remote nodes. The leading dot of a key keeps
+ * it apart from every name that a client or a reference may use.
  */
 export const STORED_NAME_PATTERN = "^(\\.remote\\.)?[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
 const REMOTE_KEY_PREFIX = ".remote.";
@@ -45,7 +45,10 @@ export function isValidSecretName(name: string): boolean {
   return new RegExp(SECRET_NAME_PATTERN).test(name);
 }
 
-/** A reference may hold any text, which must not end up in a command for the operator. */
+/**
+ * The command that sets a secret. An invalid name is replaced by NAME: a reference may hold any text, which must not
+ * end up in a command for the operator.
+ */
 export function setCommand(name: string): string {
   return `systole secret set ${isValidSecretName(name) ? name : "NAME"}`;
 }

@@ -19,9 +19,9 @@ export const NOTES = {
   services: "systole-services-before",
   /** Start the resources automatically when the nodes are back. */
   startAgain: "systole-start-again",
-  /** The nodes that must exit, now that all resources are stopped. */
+  /** The nodes that must exit, once all resources are stopped. */
   ending: "systole-nodes-end",
-  /** The subset on which nothing was left running. */
+  /** Those of the exiting nodes on which nothing was left running. */
   empty: "systole-nodes-empty",
   /** The names of the remote nodes that were online at the time of the stop. */
   remotes: "systole-remote-nodes-before",
@@ -33,7 +33,7 @@ export function propertySets(cib: Element): readonly Element[] {
   return childrenNamed(configSection(cib, "crm_config"), "cluster_property_set");
 }
 
-/** Undefined unless the cluster is stopped. */
+/** The property set of `cluster stop`. Undefined unless the cluster is stopped. */
 export function holdOf(cib: Element): Element | undefined {
   return propertySets(cib).find(({ attributes }) => attributes["id"] === HOLD);
 }

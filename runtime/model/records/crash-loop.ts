@@ -7,7 +7,7 @@ export const CRASH_LOOP_FAILURES = 5;
 /** A failure follows the previous one in a row if it is found within this time plus the monitor's interval. */
 const ROW_GAP_SECONDS = 60;
 
-/** It is absent below 2, and means nothing without a fail count. */
+/** The name of the attribute. It is absent below 2 failures, and means nothing without a fail count. */
 export function crashesAttribute(resource: string): string {
   return `${CRASHES_PREFIX}${resource}`;
 }
@@ -16,7 +16,10 @@ export function readCrashes(value: string | undefined): number {
   return /^[1-9]\d{0,8}$/.test(value ?? "") ? Number(value) : 1;
 }
 
-/** The attribute's value after another failure. `sinceLastSeconds` is undefined for the first. */
+/**
+ * The attribute's value after another failure, or null to delete it because a new row begins. `sinceLastSeconds` is
+ * undefined for the first failure.
+ */
 export function nextCrashes(
   value: string | undefined,
   sinceLastSeconds: number | undefined,

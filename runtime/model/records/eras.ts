@@ -1,4 +1,5 @@
-// The record of a log's eras: the ids of those that it succeeds, and last its own (runtime/kernel/quorum/eras.md).
+// The record of the log's eras. Each restore, and each recovery from a lost majority, begins a new era. The record
+// lists the ids of the earlier eras, then that of the present era (runtime/kernel/quorum/eras.md).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,6 +1,7 @@
 // The constraint by which a rolling restart takes the promoted role off a node.
 //
-// Its command may die before it deletes it. So it is no ban, but a preference for the other nodes, and it expires.
+// The command may die before it deletes the constraint. So the constraint expires, and is a preference for the other
+// nodes instead of a ban.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "../cib/resources.ts";
@@ -20,7 +21,8 @@ export function handoverConstraint(clone: Element, from: string, nodes: readonly
   const rsc = clone.attributes["id"] ?? "";
   const id = handoverId(rsc);
 
-  // A preference would also promote an instance to which its agent has given no score, or a negative one.
+  // Prefer only nodes with a promotion score of at least 0. Otherwise the preference would also promote an instance to
+  // which its agent has given no score, or a negative score.
   const isScored = scoreAttributes(clone, nodes).map((attribute, index) =>
     element("expression", { id: `${id}-score-${index}`, attribute, operation: "gte", value: "0", type: "integer" }),
   );
@@ -39,7 +41,7 @@ export function endHandoverEdits(cib: Element, clone: string): EditPlan {
   return plan(own === undefined ? [] : [deleteConstraint(own)], summary);
 }
 
-/** The instances of a unique clone have one each. */
+/** The names of the node attributes with a clone's promotion scores. Each instance of a unique clone has its own. */
 function scoreAttributes(clone: Element, nodes: readonly NodeStatus[]): string[] {
   const shared = primitiveIds(clone).map((primitive) => `master-${primitive}`);
   const own = nodes

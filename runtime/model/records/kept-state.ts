@@ -1,5 +1,5 @@
-// The state of a node that has stopped cleanly, with the services that it left running. The controller writes and uses
-// it: maintenance/returning.ts for members, and remote/clean-stops.ts for remote nodes.
+// The "kept state": the record of a node that has stopped cleanly, with the services that it left running. The
+// controller writes and uses it: maintenance/returning.ts for members, and remote/clean-stops.ts for remote nodes.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -26,7 +26,7 @@ const keptStateSchema = Type.Object({
   services: Type.Array(Type.String()),
   /** The agent of each service, so that one that is deleted meanwhile can still be probed. */
   agents: Type.Optional(Type.Array(keptAgentSchema)),
-  /** Absent in a record of 0.2.0 or earlier. */
+  /** The services that were promoted. Absent in a record of 0.2.0 or earlier. */
   promoted: Type.Optional(Type.Array(Type.String())),
   /** It had the transient attribute `maintenance`, as with `stop --keep-services`. */
   isInMaintenance: Type.Optional(Type.Boolean()),
@@ -59,7 +59,10 @@ const remoteStopSchema = Type.Object({
 
 export type RemoteStop = Static<typeof remoteStopSchema>;
 
-/** The record of another era counts as absent: a recovery may have lost the change that removed it. */
+/**
+ * The record of a remote node's clean stop. A record from another era (eras.ts) counts as absent, because a recovery
+ * may have lost the change that removed it.
+ */
 export function remoteStopOf(cib: Element, node: string): RemoteStop | undefined {
   const text = recordNamed(cib, REMOTE_STOP.name + node)?.pair.attributes["value"];
   const value = text && tryParseJson(text);

@@ -1,7 +1,7 @@
-// The tickets of a node of an earlier release, which has them only in memory, on their way through an upgrade.
+// Carries tickets through the upgrade of a node whose earlier release has them only in memory.
 //
-// That release records its transient attributes in its kept state (kept-state.ts). So `stop --keep-services` copies the
-// tickets into one.
+// When such a node stops, it records its transient attributes in the configuration (kept-state.ts). So `stop
+// --keep-services` copies the tickets into a transient attribute, and the upgraded node reads them from that record.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,5 +1,6 @@
-// The lifetimes of standby and maintenance. Each is an nvpair beside the flag that it ends, and exists only as long as
-// that flag is set. The coordinator ends the flag (api/observers/lifetimes.ts).
+// The lifetimes of standby and maintenance: the times at which these modes end by themselves. Each lifetime is an
+// nvpair beside the flag that it ends, and exists only as long as that flag is set. The coordinator clears the flag
+// (api/observers/lifetimes.ts).
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -82,7 +83,10 @@ export function lifetimeOf(cib: Element, { mode, node }: Setting): Lifetime | un
   return lifetimesIn(cib).find((lifetime) => lifetime.mode === mode && lifetime.node === node);
 }
 
-/** However a flag is cleared, its lifetime goes with it. Otherwise it would end the next standby or maintenance. */
+/**
+ * Deletes each lifetime whose flag is cleared, by whatever means. Otherwise it would end the next standby or
+ * maintenance.
+ */
 export function withoutEndedLifetimes(cib: Element): Element {
   const ended = lifetimesIn(cib).filter(({ isFlagSet }) => !isFlagSet);
   if (ended.length === 0) return cib;

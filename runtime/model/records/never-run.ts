@@ -1,7 +1,10 @@
-// The record of the resources that have never run with their present agent, parameters and secrets. Only a change of
-// these puts a resource there, so whatever comes from an earlier release, from Pacemaker or from a backup has run.
+// The record of the resources that have never run with their present agent, parameters and secrets. A failed stop of
+// such a resource may block it instead of fencing its node (history/stop-rules.ts). Only a change of the agent, a
+// parameter or a secret adds a resource, so whatever comes from an earlier release, from Pacemaker or from a backup
+// counts as having run.
 //
-// Each change adds properties of its own, and only the coordinator shortens them, so neither overwrites the other.
+// The record consists of cluster properties with lists of ids. Each change adds new properties, and only the
+// coordinator shortens them, so neither overwrites the other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
@@ -25,7 +28,10 @@ const NOBODY: ReadonlySet<string> = new Set();
 
 const idsIn = ({ attributes }: Element): string[] => attributes["value"]?.split(" ") ?? [];
 
-/** By the first of the properties, so that a change of another property does not read thousands of ids again. */
+/**
+ * Caches the ids by the first property of the record, so that a change of another property does not read thousands of
+ * ids again.
+ */
 const readings = new WeakMap<Element, { readonly records: readonly Element[]; readonly ids: ReadonlySet<string> }>();
 
 const listedIn = memoize((properties: Element): ReadonlySet<string> => {
@@ -52,7 +58,7 @@ interface Setup {
   readonly secrets: readonly string[];
 }
 
-/** Ids do not count: tools make up their own. */
+/** The names and values of the pairs within a set. Ids do not count, because each tool makes up its own. */
 function valuesIn({ attributes: { name, value = "" }, children }: Element): (readonly [string, string])[] {
   return name === undefined ? flatMap(children, valuesIn) : [[name, value]];
 }
@@ -63,7 +69,10 @@ function setupOf(primitive: Element): Setup {
   return { text: JSON.stringify([agentOf({ config: primitive }), values]), secrets };
 }
 
-/** A fence device has no stop, and the content of a bundle can get nothing fenced but its container. */
+/**
+ * The ids that the record can list for a top-level resource, with their setups. Fence devices are left out, because
+ * they have no stop. So is the resource inside a bundle, whose failure can get only its container fenced.
+ */
 const setupsOf = memoize((resource: Element): (readonly [string, Setup])[] => {
   const primitives = resource.name === "primitive" ? [resource] : primitivesIn(resource);
   if (resource.name === "bundle") {
@@ -76,7 +85,7 @@ const setupsOf = memoize((resource: Element): (readonly [string, Setup])[] => {
 });
 
 export interface Service {
-  /** At the top level. */
+  /** The top-level resource that is, or contains, the service. */
   readonly resource: Element;
   readonly setup: Setup;
 }
@@ -88,7 +97,7 @@ const servicesIn = memoize((resources: Element): ReadonlyMap<string, Service> =>
   return services;
 });
 
-/** By the ids that the record can list. */
+/** The configured services, by the ids that the record can list. */
 export function configuredServices(cib: Element): ReadonlyMap<string, Service> {
   const resources = configSection(cib, "resources");
   return resources === undefined ? new Map() : servicesIn(resources);
@@ -99,7 +108,7 @@ export function signatureOf(cib: Element, { setup: { text, secrets } }: Service)
   return secrets.reduce((signature, name) => `${signature} ${secretRecords(cib).get(name)?.revision}`, text);
 }
 
-/** It has been stopped, and nothing of it has failed or runs. */
+/** True if the resource has been stopped, and its histories show neither a failure nor a running instance. */
 function hasEndedWell(cib: Element, id: string): boolean {
   const entries = nodeStates(cib).flatMap(
     (state) => childNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource", id)?.children ?? [],
@@ -113,12 +122,18 @@ function isFromPacemaker(cib: Element): boolean {
   return literalValue(configSection(cib, "crm_config"), "cluster_property_set", "dc-version") !== undefined;
 }
 
-/** Most changes alter neither the services nor the record, and both can have thousands of ids. */
+/**
+ * The listed ids that are no longer configured. Cached, because most changes alter neither the services nor the record,
+ * and both can have thousands of ids.
+ */
 const deletedFrom = memoize((services: ReadonlyMap<string, Service>) =>
   memoize((listed: ReadonlySet<string>) => [...listed].filter((id) => !services.has(id))),
 );
 
-/** Completes a change: lists the resources that it adds or alters. One that it deletes stays if a stop may yet fail. */
+/**
+ * Completes a change: adds to the record the resources that the change adds or alters. A deleted resource stays listed
+ * while its stop may yet fail.
+ */
 export function withNewResources(previous: Element, next: Element): Element {
   const [before, after] = [configuredServices(previous), configuredServices(next)];
   if (isFromPacemaker(next) && !isFromPacemaker(previous)) return next;

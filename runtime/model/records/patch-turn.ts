@@ -1,5 +1,5 @@
-// The record of `systole patch`: which node has the turn, and which wait for it (docs/internals/patching.md). It is
-// safety state, and never contains the command.
+// The record of `systole patch`, which patches one node at a time: which node has the turn, and which nodes wait for it
+// (docs/internals/patching.md). The record is safety state (safety-state.ts), and never contains the patch command.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -15,12 +15,13 @@ const PatchTurn = Type.Object({
   id: Type.String(),
   node: Type.String(),
   phase: Type.Enum(["draining", "running", "rebooting", "returning"]),
-  /** From then on the phase is overdue. That alerts, but the turn stays. */
+  /** When the phase becomes overdue. That raises an alert, but the node keeps the turn. */
   dueEpochMs: Type.Integer(),
   /** The boot of the machine on which the turn was taken. */
   bootId: Type.String(),
+  /** The node was in standby before its turn. */
   wasStandby: Type.Boolean(),
-  /** The replicas that could be promoted before the drain. They have caught up when they can again. */
+  /** The replicas that could be promoted before the drain. They count as caught up once they can be promoted again. */
   promotable: Type.Array(Type.String()),
   /** Why patching has halted. */
   halt: Type.Optional(Type.String()),
@@ -47,7 +48,10 @@ export function nodeBeingPatched(cib: Element, epochMs: number): string | undefi
   return turn !== undefined && turn.halt === undefined && epochMs < turn.dueEpochMs ? turn.node : undefined;
 }
 
-/** The node on which a package may have started a second copy of a service. Takes the cluster properties. */
+/**
+ * The node that has the turn, on which a package may have started a second copy of a service. `values`: the cluster
+ * properties.
+ */
 export function strayCopyNode(values: ReadonlyMap<string, string>): string | undefined {
   const turn = parsePatchRecord(values.get(PATCH_PROPERTY))?.turn;
   return turn?.halt === undefined ? turn?.node : undefined;

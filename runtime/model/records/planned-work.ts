@@ -1,5 +1,6 @@
-// The lease by which a command of several steps marks its work on a resource as planned. It is a transient attribute of
-// the command's node, so it enters neither the history nor a backup. Its value is its end, in ms since the epoch.
+// The lease by which a command of several steps marks its work on a resource as planned. The lease is a transient
+// attribute of the command's node, so it enters neither the history nor a backup. Its value is the time at which it
+// ends, in ms since the epoch.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { resourceIds } from "../cib/resources.ts";
@@ -8,7 +9,10 @@ import { nodeStates, transientSets } from "../cib/status-section.ts";
 import { REPORT_PREFIX } from "./resource-report.ts";
 
 export const PLANNED_PREFIX = "systole-planned-";
-/** The resources whose planned operations a node has seen in two polls. No lease has this name: it is not an id. */
+/**
+ * The attribute that lists the resources whose planned operation a node has seen in two polls. It cannot collide with a
+ * lease, because ".slow" is not a valid id.
+ */
 export const SLOW_OPERATIONS = `${PLANNED_PREFIX}.slow`;
 export const SLOW_POLL_MS = 2_000;
 

@@ -140,7 +140,7 @@ export function lockIn(properties: Element | undefined): PluginLock {
   };
 }
 
-/** The lock is unchanged while this returns the same object. */
+/** The <crm_config> section. The lock is unchanged while this returns the same object. */
 export function crmConfig(cib: Element): Element | undefined {
   return configSection(cib, "crm_config");
 }

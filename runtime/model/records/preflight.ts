@@ -1,8 +1,9 @@
-// The results of a node's preflight checks ("could this resource start here?"), its surveys of data and files, and the
-// stray copies that it has found, as one transient node attribute.
+// The results of a node's preflight checks ("could this resource start here?"), its surveys of data and files
+// (preflight/survey.ts), and the services that it has found running although they should be stopped ("stray copies").
+// All are stored in one transient node attribute.
 //
-// A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
-// was checked, without any write.
+// A result is filed under a fingerprint of the resource's id, agent and parameters. So it stops applying when that
+// definition changes, without any write.
 //
 // The attribute causes no transition or attribute alert. After a change of a secret alone, the old result stands until
 // the next check ends.
@@ -37,7 +38,7 @@ export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 export type Preflight =
   | {
       readonly state: "ready";
-      /** It runs, but would not start again for this reason. */
+      /** The resource runs, but would not start again for this reason. */
       readonly reason?: string;
     }
   | {
@@ -59,7 +60,7 @@ export interface Definition {
 /** An instance that runs on the node, although the cluster has it stopped there. */
 export interface Stray {
   readonly instance: string;
-  /** Of the last operation of the instance on the node before the check. */
+  /** The call id of the instance's last operation on the node before the check. */
   readonly callId: number;
   /** What the agent has found, in one line. */
   readonly reason?: string;
@@ -70,7 +71,7 @@ interface NodeResults {
   /** The parameters whose values the fingerprints leave out. */
   readonly secretNames: ReadonlySet<string>;
   readonly byFingerprint: ReadonlyMap<string, Preflight>;
-  /** By fingerprint, and not validated. The one under `OTHERS` stands in for those that did not fit. */
+  /** The surveys by fingerprint, not validated. The survey under `OTHERS` stands in for those that did not fit. */
   readonly surveys: Readonly<Record<string, unknown>> | undefined;
 }
 
@@ -82,14 +83,14 @@ const NOT_CHECKED: Preflight = { state: "unknown", reason: "The node has not che
 
 const MAX_REASON_CHARACTERS = 400;
 /**
- * For all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays within the
- * limit of an attribute.
+ * The room for all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays
+ * within the limit of an attribute.
  */
 const REASONS_CHARACTERS = 48 * 1024;
 /** What a reason takes besides its text. */
 const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
-/** Further ones show once those have ended. */
+/** Further stray copies are reported once these have ended. */
 const MAX_STRAYS = 32;
 const OTHERS = "*";
 const OMITTED_SURVEY: Survey = { data: [], failure: "Too many resources have data paths." };
@@ -107,7 +108,10 @@ export function definitionOn(cib: Element, resource: ConfiguredResource, node: s
   return { resource, parameters, traits: traitsOf(agentOf(resource), cib) };
 }
 
-/** Secret values are left out: they could be guessed from it, and a redacted CIB must give the same result. */
+/**
+ * A short hash of a definition. Secret values are left out: they could be guessed from the hash, and a redacted CIB
+ * must give the same result.
+ */
 function fingerprintOf({ resource, parameters }: Definition, secretNames: ReadonlySet<string>): string {
   const values = [...parameters]
     .sort(([a], [b]) => compareText(a, b))
@@ -164,7 +168,10 @@ export function preflightText(
   return JSON.stringify({ ...record, ...(Object.keys(surveys).length > 0 && { surveys }) });
 }
 
-/** Data goes first. A resource whose files do not fit is not compared. */
+/**
+ * The surveys that fit into `characters`. The data locations of all resources go first, then the file lists. A resource
+ * whose files do not fit is not compared.
+ */
 function fittedSurveys(entries: readonly { fingerprint: string; survey: Survey | undefined }[], characters: number) {
   const surveys: Record<string, Survey> = {};
   let room = characters;
@@ -263,7 +270,7 @@ export function hasNotReadyIn(nodeState: Element | undefined): boolean {
   );
 }
 
-/** As written. `straysIn` tells which of them still count. */
+/** The stray copies as the node has recorded them. `straysIn` tells which of them still count. */
 export function recordedStrays(nodeState: Element | undefined): readonly Stray[] {
   return resultsIn(nodeState)?.strays ?? [];
 }
@@ -276,7 +283,10 @@ export function isChecked(result: Preflight): boolean {
   return result !== NO_RESULTS && result !== NOT_CHECKED;
 }
 
-/** Not validated. Undefined if the resource has no data, or the node has not surveyed its current definition. */
+/**
+ * A resource's survey on a node, not validated. Undefined if the resource has no data, or the node has not surveyed its
+ * current definition.
+ */
 export function recordedSurvey(cib: Element, resource: ConfiguredResource, node: string, moment: Moment): unknown {
   const results = resultsOf(cib, node);
   if (results?.surveys === undefined) return undefined;

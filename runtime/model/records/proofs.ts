@@ -1,6 +1,8 @@
-// The results of `systole drill`: on which nodes a service has worked or failed, and when. See docs/internals/drill.md.
+// The results of `systole drill`: on which nodes a service has worked or failed, and when. A successful result is
+// called a proof. See docs/internals/drill.md.
 //
-// A result holds checksums of the definitions and files that it rests on. So it ends when they change, without a write.
+// A result holds its "basis": checksums of the definitions and files that were in place. So it stops applying when they
+// change, without a write.
 
 import * as Type from "typebox";
 import { Check } from "typebox/schema";
@@ -18,7 +20,10 @@ import { clusterRecordEdit, PROOFS, safetyRecords } from "./safety-state.ts";
 const basisSchema = Type.Object({
   definitions: Type.Integer(),
   files: Type.Integer(),
-  /** What the surveys could not see, and their key. If this differs, `files` may differ without a change. */
+  /**
+   * A checksum of what the surveys could not see, and of the key of their digests. If this differs, `files` may differ
+   * although no file has changed.
+   */
   coverage: Type.Integer(),
 });
 type Basis = Type.Static<typeof basisSchema>;
@@ -35,7 +40,7 @@ const resultSchema = Type.Object({
 });
 export type NodeResult = Type.Static<typeof resultSchema>;
 
-/** Of one service. Open, because a later release may record more. */
+/** The record of one service. Unknown members are allowed, because a later release may record more. */
 const recordSchema = Type.Object({ primitives: Type.Array(Type.String()), results: Type.Array(resultSchema) });
 
 export interface DrillRecord {
@@ -52,7 +57,10 @@ export function recordsIn(cib: Element): DrillRecord[] {
   });
 }
 
-/** Of these primitives on the node. Undefined if the node reports nothing, as when it is offline. */
+/**
+ * The present basis of these primitives on the node. Undefined if the node reports nothing, as when it is offline. With
+ * `hasPrivateNames`, the names of files in private directories count too.
+ */
 export function basisOf(
   cib: Element,
   primitives: readonly string[],
@@ -75,7 +83,8 @@ export function basisOf(
   const hidden = hasPrivateNames ? [] : lists.flatMap((list) => list?.privateDirectories ?? []);
   const shown = (path: string) => hidden.find((directory) => isAnyWithin([path], [directory])) ?? path;
 
-  // These change with the role of the node: findings about data, storage that moves, and whether a directory is empty.
+  // Leave out what changes with the role of the node: findings about data, storage that moves, and whether a directory
+  // is empty.
   const files = lists
     .flatMap((list) => list?.entries ?? [])
     .filter(({ kind }) => kind !== "unchecked" && kind !== "damaged")
@@ -91,13 +100,16 @@ export function basisOf(
   };
 }
 
-/** In doubt about the files, a proof does not hold, and a failure does. */
+/**
+ * Whether a result still applies. If it is uncertain whether the files have changed, a proof lapses, but a failure
+ * stays.
+ */
 function holds({ basis, failure }: NodeResult, present: Basis | undefined): boolean {
   if (basis.definitions !== present?.definitions) return false;
   return basis.files === present.files || (failure !== undefined && basis.coverage !== present.coverage);
 }
 
-/** Release 0.3.0 has recorded its results with all names. */
+/** Whether a result applies if its basis includes private file names. Release 0.3.0 recorded its results that way. */
 function holdsWithNames({ basis }: NodeResult, present: Basis | undefined): boolean {
   return basis.definitions === present?.definitions && basis.files === present.files;
 }
@@ -131,7 +143,10 @@ function removalEdits(cib: Element, record: DrillRecord, isRemoved: (result: Nod
   return kept.length === record.results.length ? [] : [recordEdit(cib, record, kept)];
 }
 
-/** A failure also withdraws the proofs of services that share a primitive. Records of deleted resources are removed. */
+/**
+ * Records the results of a drill. A failure also withdraws the proofs of services that share a primitive. Records of
+ * deleted resources are removed.
+ */
 export function resultEdits(cib: Element, drill: DrillRecord, moment: Moment): CibEdit[] {
   const configured = primitivesById(configurationAt(cib, moment));
   const records = recordsIn(cib);

@@ -1,5 +1,6 @@
-// The quorum rules in the replicated log: those in effect, and the request that they follow, as the voters follow the
-// roster. Of an arbiter the log knows only that there is one: its address and token stay in the nodes' files.
+// Two records about quorum in the replicated log: the rules that are in effect, and the rules that an operator has
+// requested. The former follow the latter, as the voters follow the roster. Of an arbiter, the log knows only that
+// there is one: its address and token stay in the nodes' configuration files.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -35,7 +36,7 @@ const requestSchema = Type.Object({
   outdated: nodeIds,
   /** Other nodes whose files had other rules when they were last online. */
   differing: nodeIds,
-  /** Nodes that have not been online since this record began. They still count by their files. */
+  /** Nodes that have not been online since this record began. They still count votes by the rules in their files. */
   unreported: nodeIds,
 });
 
@@ -43,7 +44,7 @@ export type QuorumMode = Static<typeof quorumModeSchema>;
 export type RecordedRules = Static<typeof quorumRulesSchema>;
 export type QuorumRequest = Static<typeof requestSchema>;
 
-/** The rules in effect. Until there are any, each node counts by its file. */
+/** The rules in effect. Until any are recorded, each node counts votes by the rules in its file. */
 export const recordedRules = recordReader(RULES_PROPERTY, Compile(quorumRulesSchema));
 export const quorumRequestOf = recordReader(REQUEST_PROPERTY, Compile(requestSchema));
 
@@ -81,7 +82,10 @@ export function isModeChanging(cib: Element): boolean {
   return endsUnfenced || (wanted !== undefined && wanted.mode !== recordedRules(cib)?.mode);
 }
 
-/** For a reduction of the voters to the survivors. The value returns when enough votes have. */
+/**
+ * Removes `expectedVotes` from the rules in effect, for when the voters are reduced to the surviving nodes. The value
+ * returns when enough votes are back.
+ */
 export function withoutExpectedVotes(cib: Element): CibEdit[] {
   const rules = recordedRules(cib);
   return rules?.expectedVotes === undefined ? [] : [rulesEdit({ ...rules, expectedVotes: undefined })];

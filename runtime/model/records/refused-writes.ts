@@ -1,5 +1,5 @@
-// The writes that were refused to a resource's agent on a remote node, as a transient attribute of that node. The owner
-// keeps it, and the daemon cannot change it.
+// The writes that were refused to a resource's agent on a remote node, as a transient attribute of that node. The
+// member that holds the node's connection maintains it, and the remote daemon cannot change it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, isRecord } from "../../kernel/objects.ts";

@@ -11,13 +11,16 @@ import { entriesOf, historiesOf } from "../history/entries.ts";
 import { remoteKeyRecords } from "./cluster-secrets.ts";
 import { clusterRecordEdit, REMOTE_INVITATION, recordNamed } from "./safety-state.ts";
 
-/** False for a <configuration> that belongs to no cluster, such as Pacemaker's, which records no keys. */
+/**
+ * True if a remote node has no key yet. Always false for a <configuration> that belongs to no cluster, such as
+ * Pacemaker's, which records no keys.
+ */
 export function awaitsKey(configuration: Element, node: string): boolean {
   const isCluster = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "systole-voters");
   return isCluster !== undefined && !remoteKeyRecords(element("cib", {}, [configuration])).has(node);
 }
 
-/** The node has had a key, and by its <node_state> is known neither to be off nor to be empty. */
+/** True if the node has had a key, and its <node_state> shows neither that it is off nor that it runs nothing. */
 export function mayRunServices(configuration: Element, node: string, state: Element | undefined): boolean {
   const { node_fenced: fenced, expected } = state?.attributes ?? {};
   return !awaitsKey(configuration, node) && (fenced === undefined || expected === "member");
@@ -26,7 +29,10 @@ export function mayRunServices(configuration: Element, node: string, state: Elem
 /** The result of a connection's start if the member lacks the value of the node's key, or the daemon has another. */
 export const KEY_FAILURE = OCF.insufficientPrivileges;
 
-/** Whether these failures of a connection are due to its key. One that has broken had the right key. */
+/**
+ * Whether these failures of a connection are due to its key. Only failed starts can be: a connection that broke later
+ * had the right key.
+ */
 export function lacksKey(failures: readonly { readonly operation: string; readonly result: number }[]): boolean {
   return (
     failures.every(({ operation }) => operation === "start") && failures.some(({ result }) => result === KEY_FAILURE)

@@ -1,9 +1,10 @@
 // The former names of a plugin's parameters, and the record that tells the scheduler how an agent's parameters have
-// changed between its versions. The history has only digests of the names and values with which a service was started,
-// and the restart parameters of the version that started it.
+// changed between its versions. Without the record, a renamed parameter would restart the service: the history has only
+// digests of the names and values with which the service was started, and the restart parameters of the version that
+// started it.
 //
-// Format: a property systole-parameters-NAME beside the agent's entry in the plugin lock, with a JSON object. It is no
-// member of that entry, which older nodes could then not read.
+// Format: a property systole-parameters-NAME beside the agent's entry in the plugin lock, with a JSON object. It is not
+// part of that entry, because older nodes could then not read the entry.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -13,7 +14,10 @@ import { tryParseJson } from "../values/text.ts";
 
 export const PARAMETERS_PREFIX = "systole-parameters-";
 
-/** Bounds the digests for one entry of the history. A spelling that is not tried only costs a restart. */
+/**
+ * Limits how many combinations of names (`spellingsOf`) are digested for one history entry. A combination that is not
+ * tried only costs a restart.
+ */
 const MAX_SPELLINGS = 64;
 
 /**
@@ -29,12 +33,15 @@ export function renamesIn(parameters: readonly Described[]): Renames {
   return new Map(parameters.flatMap(({ name, renamedTo }) => (renamedTo === undefined ? [] : [[name, renamedTo]])));
 }
 
-/** For formats that cannot say "under one of these names". */
+/**
+ * Whether a parameter is required under exactly this name. False if it has former names, for formats that cannot say
+ * "under one of these names".
+ */
 export function isRequiredByName({ name, required }: Described, all: readonly Described[]): boolean {
   return required === true && !all.some(({ renamedTo }) => renamedTo === name);
 }
 
-/** If a parameter is set under several names, the current one counts. */
+/** The values under their current names. If a parameter is set under several names, the current name counts. */
 export function withCurrentNames<Value>(
   values: Readonly<Record<string, Value>>,
   renames: Renames,
@@ -74,7 +81,7 @@ export function spellingsOf(values: ReadonlyMap<string, string>, renames: Rename
 
 export interface ParameterRecord {
   readonly renames: Renames;
-  /** Those that an update has added, and whose change needs a restart. */
+  /** The parameters that an update has added, and whose change needs a restart. */
   readonly added: readonly string[];
 }
 
@@ -98,8 +105,9 @@ interface AgentVersion {
 }
 
 /**
- * A history outlives the versions that knew its names. So recorded names stay with their parameter, until a version
- * drops it or gives them to different parameters.
+ * The renames that a version declares, plus the recorded renames that still apply. A history outlives the versions that
+ * knew its names. So recorded names stay with their parameter, until a version drops the parameter or gives the names
+ * to different parameters.
  */
 function withRecordedNames(parameters: readonly Described[], recorded: Renames): Renames {
   const currentNames = new Map(parameters.map(({ name, renamedTo }) => [name, renamedTo ?? name]));

@@ -7,7 +7,7 @@ import { oneLine } from "../one-line.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const REPORT_PREFIX = "systole-report-";
-/** See model/preflight/vetoes.ts. */
+/** The attribute with a node's vetoes against a switchover. See runtime/advice/standbys/vetoes.ts. */
 export const VETOES_ATTRIBUTE = "systole-vetoes";
 
 export interface Report {
@@ -23,10 +23,10 @@ export interface Report {
 
 /** Begins the `degraded` of an instance that runs, but would not survive a restart. Agents use it too. */
 export const UNSTARTABLE = "It cannot be started here again:";
-/** Follows it if a secret has changed, and its new value does not work. */
+/** Follows UNSTARTABLE if a secret has changed, and its new value does not work. */
 export const WRONG_SECRET = "its agent finds it only with the former value of";
 
-/** The instances of a clone share one name. */
+/** The name of the attribute with a resource's report. The instances of a clone share one name. */
 export function reportAttribute(resource: string): string {
   return `${REPORT_PREFIX}${baseId(resource)}`;
 }

@@ -1,5 +1,5 @@
-// The rollouts of bundles. Only a plan tells their state, so the coordinator publishes it in transient attributes of its
-// own node, as it does for a loop.
+// The rollouts of bundles, which replace their containers one at a time after a change. Only a plan tells the state of
+// a rollout, so the coordinator publishes it in transient attributes of its own node.
 
 import { oneLine } from "../one-line.ts";
 import type { NodeStatus } from "../status/schema.ts";
@@ -10,7 +10,7 @@ export interface Rollout {
   readonly state: "running" | "halted";
   /** The progress, or the cause of the halt and its remedy. */
   readonly text: string;
-  /** Only in a plan: a replica has its turn. */
+  /** Only in a plan: it is the turn of a replica to be replaced. */
   readonly advances?: boolean;
   /** Only in a plan: the containers that keep running with an earlier configuration during a halt. */
   readonly waiting?: readonly string[];

@@ -37,11 +37,14 @@ const rosterSchema = Type.Object({
    * Nodes that have not been members since they were added. They run nothing, so they count as down without a fence.
    */
   unstarted: Type.Array(nodeId),
-  /** Nodes that have not been members since the present era began. Their stores may give them a quorum of their own. */
+  /**
+   * Nodes that have not been members since the present era (eras.ts) began. Their stores may give them a quorum of
+   * their own.
+   */
   missedEra: Type.Optional(Type.Array(nodeId)),
-  /** Entries that `node` has yet to write to its configuration file. */
+  /** For each `node`, the ids of the entries that it has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
-  /** Nodes whose files had other nodes or votes, apart from those entries, when they were last online. */
+  /** Nodes whose files differed in nodes or votes, apart from the `outdated` entries, when they were last online. */
   differingLists: Type.Optional(Type.Array(nodeId)),
   /** New addresses that are used beside those in `nodes`, until all members have verified them. */
   pendingLinks: Type.Optional(Type.Array(nodeLinksSchema)),
@@ -75,13 +78,13 @@ export type NodeLinks = Static<typeof nodeLinksSchema>;
 export type KeyChange = Static<typeof keyChangeSchema>;
 export type KeyState = Static<typeof keyStateSchema>;
 
-/** Undefined until all members of a primary view run a release that keeps one. */
+/** The roster. Undefined until all members of a primary view run a release that keeps a roster. */
 export const rosterOf = recordReader(ROSTER_PROPERTY, Compile(rosterSchema));
 
 const readKeyState = recordReader(KEY_PROPERTY, Compile(keyStateSchema));
 const NO_KEY_STATE: KeyState = {};
 
-/** For a name that is no node's: it is no typo then. */
+/** True if a node of this name was removed, so that a message need not take the name for a typo. */
 export function wasRemoved(cib: Element, name: string): boolean {
   return rosterOf(cib)?.removed.some((node) => sameText(node.name, name)) === true;
 }
@@ -168,8 +171,8 @@ export function recordEdit(property: string, record: object): CibEdit {
 }
 
 /**
- * The same element gives the same object, so callers may compare records by identity. An unreadable record counts as
- * absent.
+ * Returns a reader for a JSON record in a cluster property. The same element gives the same object, so callers may
+ * compare records by identity. An unreadable record counts as absent.
  */
 export function recordReader<Value>(
   property: string,

@@ -1,6 +1,6 @@
-// The list of safety-critical state in the configuration. It describes the cluster as it is now, so `cib apply`,
-// `config apply`, `undo` and `restore` must not bring back an older value. services/guard.ts enforces this for every
-// change.
+// Lists the "safety state": the records in the configuration that describe the cluster as it is now, and that the
+// manual calls protected state. `cib apply`, `config apply`, `undo` and `restore` must not bring back an older value of
+// them. services/guard.ts enforces this for every change.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -25,15 +25,18 @@ export interface SafetyKind {
   /** The name of the nvpair. One that ends with "-" is a prefix. */
   readonly name: string;
   /**
-   * Set if only the cluster may write it: the advice for the operator. Otherwise an edit that addresses the nvpair
-   * itself may change it.
+   * Set if only the cluster may write the record. The text tells the operator what to do instead. If it is absent, an
+   * edit that addresses the nvpair itself may change the record.
    */
   readonly instead?: string;
-  /** A cluster that has no state of its own takes it from a backup: an old value does no harm there. */
+  /** A cluster that has no state of its own takes the record from a backup, because an old value does no harm there. */
   readonly fromBackup?: true;
   /** Its absence is safe, so a change may drop it. */
   readonly mayVanish?: true;
-  /** It is the operator's setting: a configuration that has it sets it, and only one that lacks it leaves it alone. */
+  /**
+   * The record is the operator's setting. A configuration that has it sets it, and a configuration that lacks it leaves
+   * it alone.
+   */
   readonly mayBeSet?: true;
 }
 
@@ -75,7 +78,8 @@ export const REMOTE_STOP: SafetyKind = {
 };
 
 /**
- * A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts).
+ * The activation of a dormant setting (activation.ts). A file that lacks the record must not make the setting dormant
+ * again, and a file that has the record must not activate it.
  */
 export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, fromBackup: true };
 
@@ -151,7 +155,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: NOTES.emptyRemotes, mayVanish: true },
 ];
 
-/** Spares the search for an ordinary name. Each change of a property looks up all the others. */
+/** A quick test that rules out ordinary names. It matters because each change of a property looks up all the others. */
 const CANDIDATE = new RegExp(`^(?:${SAFETY_STATE.map(({ name }) => name).join("|")})`);
 
 /** Undefined for an ordinary property or attribute. */
@@ -258,7 +262,7 @@ export function recordEdits(
   return [...removals, ...additions];
 }
 
-/** A cluster without services or plugins accepts the plugin lock of a file or a backup. */
+/** True for a cluster without services or plugins. Such a cluster accepts the plugin lock of a file or a backup. */
 export function isEmptyCluster(cib: Element): boolean {
   return !hasServices(cib) && !safetyRecords(cib).some(({ kind }) => kind === PLUGIN_LOCK);
 }
@@ -279,6 +283,8 @@ export function keepSafetyState(
   if (from.length === 0 && to.length === 0) return { cib: wanted, kept: [] };
 
   const isSet = ({ kind, key }: SafetyRecord) => kind.mayBeSet === true && to.some((one) => one.key === key);
+  // A record is protected unless the caller exempts it, the operator sets it (`mayBeSet`), or it belongs to the plugin
+  // lock of an empty cluster.
   const isGuarded = (record: SafetyRecord) =>
     !mayChange(record) && !isSet(record) && !(isOfLock(record) && isEmptyCluster(running));
   const unwanted = to.filter(isGuarded);

@@ -6,7 +6,7 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
 import { clusterRecordEdit, RECORD_PREFIX, recordNamed, safetyRecords } from "./safety-state.ts";
 
-/** The instances of a clone share one name. */
+/** The name of the property with a resource's record. The instances of a clone share one name. */
 export function recordProperty(resource: string): string {
   return `${RECORD_PREFIX}${baseId(resource)}`;
 }

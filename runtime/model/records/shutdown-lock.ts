@@ -1,4 +1,5 @@
-// Shutdown locks: a service that the clean stop of its node has stopped waits for that node.
+// Shutdown locks. With the property shutdown-lock, a service that stops because its node shuts down cleanly waits for
+// that node, and does not move.
 //
 // As in Pacemaker, the lock is an attribute of the service's <lrm_resource> on that node, with the time of the
 // shutdown.

@@ -1,4 +1,5 @@
-// The record of a ticket: its <ticket_state>, and the history that orders it against the copies of other nodes. See
+// The record of a ticket: its <ticket_state>, and the history by which the newest copy is found when nodes have
+// different copies. booth is the external daemon that grants tickets for a limited time, called a lease. See
 // docs/internals/replicated-state.md.
 //
 // The histories of all tickets are one attribute of <status>, so that <ticket_state> keeps Pacemaker's format, and
@@ -84,7 +85,8 @@ export function ticketRecords(status: Element, epochMs: number): TicketRecord[] 
     const state = states.get(id);
     if (record !== undefined && isSameState(shownState(record), state)) return record;
 
-    // An operator's grant leaves the `expires` of an earlier one in place.
+    // No record matches the state, so an earlier release has changed it. An `expires` before the last grant is no
+    // lease: an operator's grant leaves that of an earlier grant in place.
     const end = leaseEnd(state);
     const isLeased =
       end !== undefined && end > grantedAt(state) && !isManualGrant(state, (end - grantedAt(state)) * 1000);
@@ -132,7 +134,10 @@ export function changedRecord(
   };
 }
 
-/** What remains after a reboot: no grant, but all that outweighs the older grant of another node. */
+/**
+ * The record after a reboot. The grant is gone, but the counters stay, so that the record still outweighs an older
+ * grant on another node.
+ */
 export function afterReboot({ state: _state, leaseMs: _leaseMs, ...record }: TicketRecord): TicketRecord {
   const isWithdrawn = record.permit === "revoked" || record.permit === "standby";
   return { ...record, permit: isWithdrawn ? "revoked" : "forgotten" };
@@ -158,8 +163,8 @@ export function leaseEnd(state: TicketState | undefined): number | undefined {
 const ROUNDING_MS = 2000;
 
 /**
- * booth grants a manual ticket, which never expires, in the term 0 and with an `expires` that has passed. `leaseMs`:
- * what remained at the grant.
+ * Whether booth has granted a manual ticket, which never expires. booth writes such a grant with the term 0 and an
+ * `expires` that has passed. `leaseMs`: what remained of the lease at the grant.
  */
 export function isManualGrant(state: TicketState | undefined, leaseMs: number): boolean {
   return state?.["term"] === "0" && leaseMs < ROUNDING_MS;

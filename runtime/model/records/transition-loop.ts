@@ -1,5 +1,5 @@
-// A loop of transitions. The coordinator publishes it as a transient attribute of its own node, which nodes of every
-// release replicate.
+// A transition loop: the cluster repeats the same actions without a new cause. The coordinator publishes it as a
+// transient attribute of its own node, which nodes of every release replicate.
 
 import { oneLine } from "../one-line.ts";
 import type { NodeStatus } from "../status/schema.ts";
@@ -7,7 +7,10 @@ import type { NodeStatus } from "../status/schema.ts";
 /** The resources of the loop, as an abridged list. Unset while there is no loop. */
 export const LOOP_ATTRIBUTE = "systole-transition-loop";
 
-/** The attribute of a former coordinator is outdated: a successor of an earlier release does not remove it. */
+/**
+ * The resources of the present loop, if any. Only the coordinator's attribute counts: that of a former coordinator may
+ * remain, because a successor of an earlier release does not remove it.
+ */
 export function loopingResources(nodes: readonly NodeStatus[]): string | undefined {
   const resources = nodes.find(({ coordinator }) => coordinator)?.attributes[LOOP_ATTRIBUTE];
   return resources === undefined ? undefined : oneLine(resources);

@@ -1,5 +1,5 @@
-// The mark of a node that depends on its watchdog and has lost it or its shared disk, as a transient node attribute. It
-// is absent while the node can be fenced, and on nodes up to feature level 7.
+// The transient node attribute of a node that relies on watchdog fencing, and has lost its watchdog or its shared disk.
+// The attribute is absent while the node can be fenced. Nodes up to feature level 7 never set it.
 
 export const UNFENCEABLE_ATTRIBUTE = "systole-unfenceable";
 

@@ -1,11 +1,11 @@
 // The console's tokens and revocations, as one cluster property each. They are safety state (safety-state.ts), so no
 // older configuration brings a token back.
 //
-// A token of the cluster is revoked by deleting its record. A revocation is for tokens in the directory of some node,
-// which no other node can delete.
+// A token in the CIB is revoked by deleting its record. A revocation record is for tokens that are stored in the
+// directory of one node, where no other node can delete them.
 //
-// Those tokens are not copied into the CIB, because that would widen their access. One shared list would be overwritten
-// by concurrent edits.
+// Such local tokens are not copied into the CIB, because that would widen their access. Each record has its own
+// property, because concurrent edits would overwrite one shared list.
 
 import * as Type from "typebox";
 import { Check } from "typebox/value";
@@ -52,7 +52,7 @@ export function isRevoked(token: TokenRecord, revocations: readonly Revocation[]
   return revocations.some(({ subject, epochMs }) => isNamedBy(token, subject) && token.createdEpochMs <= epochMs);
 }
 
-/** A damaged record grants nothing. */
+/** The valid records of one kind. A damaged record is skipped, so it grants nothing. */
 function entriesOf<Schema extends Type.TSchema>(cib: Element, kind: SafetyKind, schema: Schema) {
   return safetyRecords(cib).flatMap((record) => {
     const value = record.kind === kind ? tryParseJson(record.pair.attributes["value"] ?? "") : undefined;
@@ -71,7 +71,10 @@ export function addTokenEdits(cib: Element, token: TokenRecord): CibEdit[] {
   return [...removals(cib, token.createdEpochMs), addition(WEB_TOKEN, token.id, token)];
 }
 
-/** `key` is unique, so that no record is ever rewritten. */
+/**
+ * Revokes a token, or all tokens of a holder. `key` names the revocation, and is unique, so that no record is ever
+ * rewritten.
+ */
 export function revokeEdits(cib: Element, revocation: Revocation, key: string): CibEdit[] {
   const { subject, epochMs } = revocation;
   const isClusterToken = webTokens(cib).tokens.some(({ id }) => id === subject);

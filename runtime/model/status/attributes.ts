@@ -5,7 +5,7 @@ import { oneLine } from "../one-line.ts";
 import { isSecretName, resourceOfAttribute } from "../values/secret-name.ts";
 import type { NodeStatus } from "./schema.ts";
 
-/** The cluster's own state, which other parts of the status show. */
+/** The attributes that hold the cluster's own state. They are left out, because other parts of the status show it. */
 const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|maintenance|shutdown|terminate)$)/;
 
 const MAX_VALUES = 3;

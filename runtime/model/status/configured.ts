@@ -109,10 +109,12 @@ function cachedResource(
   return cached;
 }
 
+/** The resources of one configuration, as the status needs them. */
 export class Configured {
   readonly primitives = new Map<string, Primitive>();
   /** The resource tree with everything stopped. */
   readonly tree: ResourceStatus[] = [];
+  /** The number of fence devices. */
   devices = 0;
 
   static *of(configuration: Configuration): Steps<Configured> {

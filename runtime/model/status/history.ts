@@ -43,13 +43,13 @@ export interface HistoryContext {
   readonly failureTimeoutMs: number;
   readonly epochMs: number;
   readonly fencing: boolean;
-  /** Without it, the resource counts as having run. */
+  /** The CIB, for the record of resources that have never run. Without it, the resource counts as having run. */
   readonly cib?: Element | undefined;
   /** The node has stopped cleanly. */
   readonly hasLeft?: boolean;
-  /** Without it, no fence waits. */
+  /** The node's state, which tells whether its fence has to wait. Without it, no fence waits. */
   readonly nodeState?: Element | undefined;
-  /** As configured for its stop. */
+  /** The on-fail that is configured for the resource's stop. */
   readonly onFail?: string | undefined;
 }
 
@@ -70,6 +70,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     // With on-fail=demote, nothing follows the demote.
     recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
   });
+
+  // A failure blocks the resource if it needs an operator, or if the fence that it calls for has to wait.
   const stopFailed = state.failed?.entry.operation === "stop";
   const { cib, hasLeft = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
   const spared =
@@ -115,8 +117,8 @@ function running(context: HistoryContext): Activity["role"] {
 }
 
 /**
- * The replay gives the highest role that the resource may have, which recovery must assume. A status shows the role
- * that it was last seen in.
+ * The role in which the resource was last seen, which is what a status shows. The replay gives the highest role that
+ * the resource may have, because recovery must assume that.
  */
 function evidentRole({ role, failed }: Replay, entries: readonly Entry[], context: HistoryContext): Activity["role"] {
   const last = entries.findLast(({ operation }) => operation !== "notify");

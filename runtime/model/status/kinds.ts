@@ -17,17 +17,20 @@ export function isDisabledNode({ connection }: NodeStatus): boolean {
   return connection?.state === "disabled" || connection?.state === "deleted";
 }
 
-/** False if its role is only the last that was known. */
+/** Whether an instance's state is known now. False if its role is only the last that was known. */
 export function isObserved({ unclean, unknown }: Activity): boolean {
   return !unclean && !unknown;
 }
 
-/** For counts and metrics. What was left running on purpose keeps its last role, so that an upgrade raises no alarm. */
+/**
+ * Whether counts and metrics take an instance as running. An instance that was left running on purpose keeps its last
+ * role, so that an upgrade raises no alarm.
+ */
 export function countsAsRunning(activity: Activity): boolean {
   return activity.role !== "Stopped" && (isObserved(activity) || activity.leftRunning === true);
 }
 
-/** Its own activities tell whether it serves: a primitive, or a bundle that has none inside. */
+/** True if the resource's own activities tell whether it serves: a primitive, or a bundle without a resource inside. */
 export function isLeaf({ kind, members }: Pick<ResourceStatus, "kind" | "members">): boolean {
   return kind === "primitive" || (kind === "bundle" && members.length === 0);
 }
@@ -53,7 +56,7 @@ export function activitiesIn({ activities, members }: ResourceStatus): readonly 
   return [...activities, ...members.flatMap(activitiesIn)];
 }
 
-/** The probe cannot tell whether the instance runs on a node that has not started it. */
+/** True if a probe could not tell whether the instance runs, on a node that has not started it. */
 export function cannotTell({ role, unknown, failed, pending }: Activity): boolean {
   return unknown === true && role === "Stopped" && !failed && pending === undefined;
 }

@@ -28,6 +28,7 @@ export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffse
   ];
 }
 
+/** Adds the end time to a standby or maintenance that ends by itself. */
 function withEnd(override: Override, cib: Element): Override {
   const { kind, node, resource, text } = override;
   if ((kind !== "standby" && kind !== "maintenance") || resource !== undefined) return override;

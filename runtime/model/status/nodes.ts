@@ -14,20 +14,27 @@ import type { ConnectionStatus, NodeState, NodeStatus } from "./schema.ts";
 /** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
 
-/** Of a remote node: MEMBER.INCARNATION.EPOCH of the attached owner. */
+/**
+ * An attribute of a remote node's <node_state>: MEMBER.INCARNATION.EPOCH of its owner, the member that holds its
+ * connection.
+ */
 export const OWNER = "systole-owner";
 
-/** Of a remote node: the last epoch that a coordinator has issued. */
+/** An attribute of a remote node's <node_state>: the last EPOCH that a coordinator has issued for an owner. */
 export const ISSUED_EPOCH = "systole-epoch";
 
 /** The <node_state> attribute with the incarnation that it describes. */
 export const INCARNATION = "systole-incarnation";
 
-/** Of a member: INCARNATION.MACHINE.BOOT of the incarnation that may have left services running, by the coordinator. */
+/**
+ * An attribute that the coordinator writes in a member's <node_state>: INCARNATION.MACHINE.BOOT of the incarnation that
+ * may have left services running.
+ */
 export const OPEN_INCARNATION = "systole-open";
 
 /**
- * The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since.
+ * An attribute of a remote node's <node_state>: the cluster has stopped the connection while unmanaged services ran,
+ * and has not tried to connect since.
  */
 export const LEFT_RUNNING = "systole-left-running";
 
@@ -116,7 +123,10 @@ function facts(
   return { id, name, type, element, nodeState, attributes, ...derived };
 }
 
-/** As the coordinator has recorded it. The status refines this by the histories (remote-nodes.ts). */
+/**
+ * The state of a remote node, as the coordinator has recorded it. The status refines this by the histories
+ * (remote-nodes.ts).
+ */
 function recordedConnection(nodeState: Element | undefined): DerivedState {
   return { state: holds(nodeState?.attributes["in_ccm"]) ? "online" : "offline" };
 }
@@ -132,6 +142,7 @@ interface DerivedState {
   readonly restartedUnclean?: true;
 }
 
+/** The state of a member: the recorded state, corrected by the current view, which may be newer. */
 function deriveState(
   id: string,
   nodeState: Element | undefined,
@@ -153,6 +164,7 @@ function deriveState(
     return { state: "pending", reason: "it is a member, but is still joining" };
   }
 
+  // The node is not in the view.
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
   if (left || account === "fenced" || account === "loss-accepted") return { state: "offline" };

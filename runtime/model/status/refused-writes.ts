@@ -1,4 +1,5 @@
-// Degrades the instances on remote nodes whose agent has lost a write, or is known to lose one.
+// Marks an instance on a remote node as degraded if a write of its agent to the CIB was refused, or is known to need a
+// grant that the resource lacks (cib/remote-grants.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../acl/partial.ts";
@@ -27,7 +28,10 @@ export function withWriteProblems(histories: ResourceOnNode[], cib: Element): Re
   });
 }
 
-/** `primaries`: the nodes on which the resource is promoted. */
+/**
+ * Describes the refused or missing write of an instance, if any. `primaries`: the nodes on which the resource is
+ * promoted.
+ */
 export function writeProblem(
   cib: Element,
   id: string,
@@ -49,7 +53,10 @@ export function writeProblem(
   return isPrimary ? unrecordedPrimary(cib, id, primaries) : undefined;
 }
 
-/** An earlier release has refused the write without a record, and a recurring monitor does not repeat it. */
+/**
+ * Describes a primary that its agent's cluster property does not name. That happens if an earlier release refused the
+ * write without recording it, because a recurring monitor does not repeat the write.
+ */
 function unrecordedPrimary(cib: Element, id: string, primaries: readonly string[]): string | undefined {
   const { primaryProperty } = knownWrites(cib, id);
   if (primaryProperty === undefined) return undefined;

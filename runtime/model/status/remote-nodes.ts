@@ -1,5 +1,6 @@
-// The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the
-// scheduler. This also decides whether the state of their resources is known.
+// Derives the state of remote, guest and bundle nodes, as the scheduler does. It follows from the state of the node's
+// connection resource and, for a guest, of its "host": the resource that runs its machine or container. The "owner" is
+// the member that holds the connection. This module also decides whether the state of the node's resources is known.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -26,7 +27,7 @@ export interface RemoteContext {
 interface Evidence extends RemoteContext {
   readonly byResource: ReadonlyMap<string, readonly ResourceOnNode[]>;
   readonly byNode: ReadonlyMap<string, readonly ResourceOnNode[]>;
-  /** The nodes that are judged so far. */
+  /** The nodes by name. Each remote node is replaced as soon as its state is derived. */
   readonly judged: Map<string, NodeFacts>;
 }
 
@@ -43,16 +44,25 @@ const RECONNECTING: Verdict = {
   isUnobserved: true,
 };
 const HANDOVER: Verdict = { state: "online", connection: "reconnecting" };
-/** It is not fenced while its connection is unmanaged, as in the maintenance of the cluster. */
+/** A lost node whose connection is unmanaged, as in the maintenance of the cluster. It is not fenced. */
 const LOST_UNMANAGED: Verdict = { state: "offline", connection: "lost", isUnobserved: true };
 
-/** A change of the owner takes milliseconds. For this long, the last results count, as they do between two monitors. */
+/**
+ * For this long after a change of the owner, the last results still count, as they do between two monitors. The change
+ * itself takes milliseconds.
+ */
 export const HANDOVER_MS = 3_000;
 
-/** A guest's machine may run on a remote node, and a bundle's container on either. */
+/**
+ * The order in which nodes are judged, because a guest's machine may run on a remote node, and a bundle's container on
+ * either.
+ */
 const HOSTS_FIRST = ["remote", "guest", "bundle"];
 
-/** The members must be judged already. The histories of the nodes that count as off are dropped. */
+/**
+ * Sets the state of each remote node, and drops the histories of those that count as off. The members must have their
+ * final state already.
+ */
 export function withRemoteStates(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
@@ -125,7 +135,7 @@ function formerHost({ name }: NodeFacts, evidence: Evidence): string | undefined
   return activeOf(name, evidence).length === 0 ? undefined : hosts.find((host) => activeOf(host, evidence).length > 0);
 }
 
-/** Undefined unless the connection fails because the node's key is lost or differs. */
+/** The verdict if the connection fails because the node's key is lost or differs. Otherwise undefined. */
 function judgeKeyless(node: NodeFacts, host: string | undefined, evidence: Evidence): Verdict | undefined {
   const { name, nodeState } = node;
   const failures = (evidence.byResource.get(name) ?? []).flatMap(({ failedOperations }) => failedOperations);
@@ -152,6 +162,9 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   // The failed connection may have been stopped since.
   const hasBroken = node.state === "offline" && connections.some((one) => one.failedOperations.some(breaksConnection));
   const resources = servicesOn(node, evidence);
+
+  // A node that the cluster leaves alone keeps its services, and is not fenced for a connection that was closed on
+  // purpose.
   const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
   if (resources > 0 && isLeftAlone) {
     if (!(isBroken || hasBroken) || hasLeft(node)) return leftRunning(node, evidence);
@@ -183,7 +196,10 @@ export function isSilent(state: Element | undefined): boolean {
   return isLost(state) || (state?.attributes[OWNER] !== undefined && !isTrue(state.attributes["in_ccm"]));
 }
 
-/** The next owner has just been chosen, or the present one probes the connection again, as after a cleanup. */
+/**
+ * Whether the connection is changing hands: the next owner has just been chosen, or the present owner probes the
+ * connection again, as after a cleanup.
+ */
 function isInHandover({ state, nodeState }: NodeFacts, { epochMs, judged }: Evidence): boolean {
   const record = nodeState?.attributes ?? {};
   if (record["expected"] !== "member" || isTrue(record[LEFT_RUNNING]) || isSilent(nodeState)) return false;
@@ -203,7 +219,10 @@ function hasLeft(node: NodeFacts): boolean {
   return node.attributes.has("shutdown") || awaitsConnection(node);
 }
 
-/** As in the scheduler, its services stay unmanaged until the cluster connects again. */
+/**
+ * True if the cluster disconnected the node while unmanaged services ran. As in the scheduler, they stay unmanaged
+ * until the cluster connects again.
+ */
 function awaitsConnection({ nodeState, attributes }: NodeFacts): boolean {
   return isTrue(nodeState?.attributes[LEFT_RUNNING]) && !attributes.has("shutdown");
 }
@@ -212,6 +231,7 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
   const hasOwner = ownerOf(node, evidence) !== undefined;
   const isMoving = !hasOwner && isInHandover(node, evidence);
   const isLeft = (member: string): boolean => evidence.judged.get(member)?.leftRunning !== undefined;
+  // The member that held the connection has left cleanly, with its services running.
   const left = activeOf(node.name, evidence).find((one) => isLeft(one.node));
   if (left !== undefined && !hasOwner && !isMoving)
     return leftRunning(node, evidence, evidence.judged.get(left.node)?.leftRunning?.upgrade);
@@ -226,11 +246,14 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
   const hasFailed =
     isSilent(node.nodeState) || (evidence.byResource.get(node.name) ?? []).some(({ activity }) => activity.failed);
   const isExpected = node.nodeState?.attributes["expected"] === "member";
+
+  // The guest should be up and its host runs, but no member holds the connection.
   if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) {
     if (isMoving) return HANDOVER;
     return activeOf(host, evidence).some(({ node: on }) => isLeft(on)) ? leftRunning(node, evidence) : RECONNECTING;
   }
 
+  // The host or the connection has failed.
   if (isDown(host) || (isDown(node.name) && !hasOwner) || hasFailed) {
     const isManaged = managed(host, evidence);
     if (servicesOn(node, evidence) === 0 || (!runs && !isManaged))
@@ -244,6 +267,7 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
     return { state: "unclean", connection: "lost", reason };
   }
 
+  // Nothing has failed.
   if (!runs) return absent(node, "stopped", evidence);
   if (hasOwner) return connected(node, evidence);
   if (hasNoKey(node, evidence)) return absent(node, "stopped", evidence);
@@ -258,7 +282,9 @@ function leftRunning(node: NodeFacts, evidence: Evidence, upgrade = false): Verd
   return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade }, isUnobserved: true };
 }
 
-/** A connection that could not be made has started nothing. */
+/**
+ * Whether a failed operation broke an established connection. A connection that could not be made has started nothing.
+ */
 function breaksConnection({ operation }: ResourceOnNode["failedOperations"][number]): boolean {
   return operation !== "start" && operation !== "probe";
 }
@@ -268,6 +294,10 @@ function connected(node: NodeFacts, evidence: Evidence): Verdict {
   return { state: isLeaving ? "shutting-down" : "online", connection: "connected" };
 }
 
+/**
+ * The verdict for a node that is offline and runs nothing. A deletion, a disabled resource or a missing key takes
+ * precedence over `cause`.
+ */
 function absent(node: NodeFacts, cause: "fenced" | "unreachable" | "stopped", evidence: Evidence): Verdict {
   if (!evidence.remotes.has(node.name)) return { state: "offline", connection: "deleted" };
   if (isDisabled(node, evidence)) return { state: "offline", connection: "disabled" };

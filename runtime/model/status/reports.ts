@@ -8,8 +8,8 @@ import type { NodeFacts } from "./nodes.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
 /**
- * Whether the instance is known to run. The report of any other is stale: the attribute and the history are not written
- * together.
+ * Whether the instance is known to run. The report of any other instance is stale, because the attribute and the
+ * history are not written together.
  */
 export function isReporting(activity: Activity): boolean {
   const { role, failed, pending } = activity;

@@ -48,6 +48,7 @@ function kindOf(resource: ConfiguredResource): ResourceStatus["kind"] {
   return name === "group" || name === "bundle" ? name : "primitive";
 }
 
+/** A resource of the stopped tree, with its activities. Adds the ids that it handles to `used`. */
 function filled(
   stopped: ResourceStatus,
   byBase: ReadonlyMap<string, readonly ResourceOnNode[]>,

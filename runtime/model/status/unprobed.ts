@@ -1,5 +1,6 @@
-// Resources whose state is unknown. The history does not survive a restart of all nodes, but services do: one that is
-// active nowhere counts as stopped only when every node on which it could run has probed it.
+// Marks the resources whose state is unknown because a node has yet to probe them. The history does not survive a
+// restart of all nodes, but services do. So a resource that is active nowhere counts as stopped only when every node on
+// which it could run has probed it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";
@@ -14,7 +15,10 @@ import type { Configured } from "./configured.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ResourceStatus } from "./schema.ts";
 
-/** If probes are disabled for some resources or nodes, a missing result proves nothing. */
+/**
+ * Whether every node probes every resource. If probes are disabled for some resources or nodes, a missing result proves
+ * nothing.
+ */
 const probesEverywhere = cachedPerConfiguration((configuration) => {
   const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
   const isLimited = locations.some(({ attributes }) => (attributes["resource-discovery"] ?? "always") !== "always");
@@ -38,6 +42,7 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
     if (node.type === "ping" || (node.type === "remote" && !isUnseenRemote(cib, node))) continue;
     const mayRunServices = node.type === "remote" || (node.state !== "offline" && node.state !== "shutting-down");
     const isDue = probesEverywhere(configuration) && mayRunServices;
+    // The services that the node left running at its last stop need a probe in any case.
     const kept = keptStateOf(cib, node.id)?.services.map(baseId) ?? [];
     const bundle = node.connection?.bundle;
     const sought = bundle === undefined ? probed : contentOf(bundle, tree);
@@ -57,7 +62,10 @@ export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts
   return unprobed.size === 0 ? [...tree] : tree.map(marked);
 }
 
-/** After a restart of all members, its services run on until a member connects. In maintenance, none does. */
+/**
+ * True for an enabled remote node that no member has connected to since all members restarted. Its services run on
+ * until a member connects, which none does in maintenance.
+ */
 function isUnseenRemote(cib: Element, { name, connection }: NodeFacts): boolean {
   const isWanted =
     connection?.state !== "disabled" && (connection?.host === undefined || connection.hostNode !== undefined);

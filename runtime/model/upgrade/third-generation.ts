@@ -7,8 +7,8 @@ import { hasRule } from "../cib/elements.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
 /**
- * A pair's new name and value, and the defaults section that it moves to unless that has one. Without a name, the pair
- * is dropped.
+ * What becomes of a pair: its new name and value, and the defaults section that it moves to, unless that section has
+ * the name already. Without `name`, the pair is dropped.
  */
 interface Change {
   readonly name?: string;

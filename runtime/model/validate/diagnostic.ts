@@ -20,8 +20,8 @@ export interface Diagnostic<Code extends string = ProblemCode> {
 /** Further errors are only counted. */
 export const MAX_PROBLEMS = 100;
 /**
- * One for each resource of the largest CIB: commands compare the warnings before and after a change, and need all of
- * them.
+ * The limit allows one warning for each resource of the largest CIB, because commands compare the warnings before and
+ * after a change, and need all of them.
  */
 export const MAX_WARNINGS = CIB_LIMITS.resources;
 

@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 
 const REFERENCES = ["id-ref", "template"] as const;
-/** A primitive names a template, which names a set, which names a rule or a pair. */
+/** The longest chain of references: a primitive names a template, which names a set, which names a rule or a pair. */
 const LONGEST_CHAIN = 3;
 
 /** Counts elements, with each `id-ref` and `template` expanded. Takes linear time. */

@@ -8,7 +8,8 @@ import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
 
 /**
- * Systole's own settings. They have Pacemaker's prefix, because earlier releases withhold such parameters from devices.
+ * The durations that Systole adds to Pacemaker's settings. They have Pacemaker's prefix, because earlier releases
+ * withhold such parameters from devices.
  */
 const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time", "pcmk_switch_time"];
 export const FENCE_SETTINGS: readonly string[] = [

@@ -1,8 +1,8 @@
 // Incremental validation: checks only the difference from the last valid configuration.
 //
 // It can only prove a configuration valid. If the changed parts and a few indexes (ids, references, counts) do not
-// suffice, the caller falls back to full validation. The indexes follow the last valid configuration, forwards and
-// backwards.
+// suffice, the caller falls back to full validation. The indexes describe the last valid configuration, the baseline,
+// which can move to a newer or an older version. A `Survey` is the index of one validation pass (structure.ts).
 
 import { changedRange } from "../../kernel/cib/diff.ts";
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
@@ -86,6 +86,7 @@ export class IncrementalValidator {
     return isSame ? last.survey : undefined;
   }
 
+  /** Whether the change stays clear of the size limits, adds no duplicate id, and leaves no dangling reference. */
   #fits(removed: Survey, added: Survey): boolean {
     if (this.#elements + added.elements > CIB_LIMITS.elements * NEAR_LIMIT) return false;
     for (const limit of ["resources", "constraints"] as const) {
@@ -95,6 +96,8 @@ export class IncrementalValidator {
     }
     const isTaken = (id: string): boolean => this.#ids.has(id) && !removed.byId.has(id);
     for (const id of added.byId.keys()) if (isTaken(id)) return false;
+
+    // An id that disappears must lose all its references too.
     const gone = countsOf(removed);
     for (const [id, found] of removed.byId) {
       const again = added.byId.get(id);
@@ -194,7 +197,9 @@ function withoutCommonPairs(before: Element, after: Element): readonly [Element,
   ];
 }
 
-/** Elements read back from the log are equal, but not identical. */
+/**
+ * Whether the removed and the added elements are equal. Elements read back from the log are equal, but not identical.
+ */
 function isUnchanged({ removed, added }: Difference): boolean {
   const elements = (units: readonly Unit[]): Element[] => units.map(({ element }) => element);
   return (

@@ -19,7 +19,7 @@ function anyCase(kind: ValueKind): ValueKind {
 
 const ANY_ROLE = anyCase(oneOf("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"));
 
-/** A negative one is derived from the watchdog. */
+/** A duration, or a negative value, with which each node derives the time from its watchdog. */
 const WATCHDOG_DURATION: ValueKind = {
   wanted: DURATION.wanted,
   accepts: (value) => DURATION.accepts(value) || INTEGER.accepts(value) || isNegative(value),
@@ -101,7 +101,10 @@ const PROPERTIES = {
   "transition-delay": DURATION,
 } satisfies Readonly<Record<string, ValueKind>>;
 
-/** The node attributes by which the cluster stops, fences or rates a node. Those with a "#" are no valid grant. */
+/**
+ * The node attributes by which the cluster stops, fences or rates a node. Those with a "#" need no entry, because a
+ * grant cannot contain that character.
+ */
 const CONTROL_ATTRIBUTE =
   /^(?:(?:standby|maintenance|shutdown|terminate|site-name|resource-discovery-enabled)$|fail-count-|last-failure-)/;
 

@@ -46,7 +46,10 @@ function oversizedResources(cib: Element): Map<string, number> {
   return found;
 }
 
-/** Of the count of any inner resource, without what it inherits from `parent`. A reference may add any number. */
+/**
+ * An upper bound on the count of any resource within `parent`, without what it inherits from `parent`. Infinite if
+ * there is a reference, which may add any number.
+ */
 const upperBoundWithin = memoize((parent: Element): number => {
   let bound = 0;
   for (const child of parent.children) if (isResource(child)) bound = Math.max(bound, upperBoundOf(child));
@@ -94,7 +97,7 @@ const definitionsOf = memoize((owner: Element): Definitions => {
   return { names: names.size, references: [...references] };
 });
 
-/** Only what can define parameters. */
+/** The elements that can define parameters, by id. */
 function indexById(parent: Element | undefined, found = new Map<string, Element>()): Map<string, Element> {
   for (const child of parent?.children ?? []) {
     const { id } = child.attributes;
@@ -105,7 +108,10 @@ function indexById(parent: Element | undefined, found = new Map<string, Element>
   return found;
 }
 
-/** Following these would let a chain of any length exhaust the stack. The validator refuses them. */
+/**
+ * True for an element that only refers to another. These are not indexed, because a chain of any length would exhaust
+ * the stack. The validator refuses such chains.
+ */
 function isAlias({ attributes }: Element): boolean {
   return attributes["id-ref"] !== undefined || attributes["template"] !== undefined;
 }

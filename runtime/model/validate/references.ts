@@ -34,7 +34,10 @@ export function checkReferences(survey: Survey, problems: Diagnostics): void {
   checkTags(survey, problems);
 }
 
-/** Only a warning: Pacemaker accepts such a constraint, and earlier releases have written it. */
+/**
+ * Warns of a constraint that names a member of a clone. It is no error: Pacemaker accepts such a constraint, and
+ * earlier releases have written it.
+ */
 function checkCloneMember({ place, value }: FoundReference, target: Found, problems: Diagnostics): void {
   if (!RESOURCE_ELEMENTS.some((name) => name === target.place.name)) return;
   for (let above = target.parent?.place; above !== undefined; above = above.parent) {

@@ -12,12 +12,14 @@ import { type ElementRule, GRAMMAR } from "./grammar.ts";
 import { excessOf } from "./size.ts";
 import { ID, type ValueKind } from "./values.ts";
 
+/** An element that the pass has visited, with its position. */
 export interface Found {
   readonly element: Element;
   readonly place: Place;
   readonly parent: Found | undefined;
 }
 
+/** An attribute that refers to an id. `targets`: the names of the elements that may have that id. */
 export interface FoundReference {
   readonly place: Place;
   readonly attribute: string;
@@ -93,8 +95,8 @@ function hasShortValues(element: Element, place: Place, problems: Diagnostics): 
 }
 
 /**
- * Every operation carries these names to another node. The pass goes on, because a stored configuration may have a
- * longer one.
+ * Limits the length of the names that every operation carries to another node. An error does not end the pass, because
+ * a stored configuration may have a longer name.
  */
 function checkOperationNames({ element, place }: Found, problems: Diagnostics): void {
   const check = (name: string, size: number, limit: number, unit: string): void => {
@@ -224,7 +226,7 @@ function checkChildren(found: Found, rule: ElementRule, counts: Record<string, n
   }
 }
 
-/** For checks that leave the grammar to the validation. */
+/** The survey of a CIB, for callers that need only its indexes. Grammar errors are discarded. */
 export function surveyCib(cib: Element): Survey {
   const configuration = cib.children.find(({ name }) => name === "configuration") ?? cib;
   return surveyConfiguration(

@@ -12,8 +12,8 @@ interface Visit<Vertex> {
 }
 
 /**
- * Each component comes after those that it reaches. `endOf` gives the end of a vertex's edge with that number, and
- * nothing after the last. Edges that leave `vertices` are ignored.
+ * The components, each after those that it reaches. `endOf` gives the vertex at the end of a vertex's edge with that
+ * number, or undefined after the last edge. Edges that leave `vertices` are ignored.
  */
 export function* componentsOf<Vertex>(
   vertices: Iterable<Vertex>,

@@ -45,7 +45,7 @@ export interface CalendarDuration {
   readonly seconds: number;
 }
 
-/** A space or a slash ends it. */
+/** The date part and the time part of an ISO 8601 duration. A space or a slash ends it. */
 const ISO_DURATION = /^P((?:[+-]?\d+[YMWDHS])*)(?:T+((?:[+-]?\d+[YMWDHS])*))?(?:$|[ /])/;
 
 /** Parses "P1Y2M", "P2W" or "PT1H30M". M means months before the T, and minutes after it. */

@@ -262,6 +262,7 @@ function pointOf(character: string): number {
   return character.codePointAt(0) ?? 0;
 }
 
+/** Returns the length of a program, or throws if that exceeds MAX_STEPS. */
 function checked(length: number): number {
   if (length > MAX_STEPS)
     throw new PatternError("It is too long, or repeats too much. Make the numbers in {} smaller.");

@@ -28,7 +28,7 @@ const CALENDAR_PARTS: Readonly<Record<string, readonly [number, number]>> = {
   weeks: [1, 53],
   weekdays: [1, 7],
 };
-/** A non-numeric value would be compared as text. */
+/** The patterns that values of a numeric type must match. A non-numeric value would be compared as text. */
 const NUMERALS: Readonly<Record<string, RegExp>> = {
   integer: /^[+-]?\d+$/,
   number: /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i,

@@ -16,7 +16,10 @@ const EXPRESSIONS = new Map<string, (expression: Element, input: RuleInput) => b
   ["op_expression", operationMatches],
 ]);
 
-/** Evaluation ends with the condition that decides, so later dates are not reported to `changesAt`. */
+/**
+ * Whether a rule holds. Evaluation ends with the condition that decides, so later dates are not reported to
+ * `changesAt`.
+ */
 export function ruleHolds(rule: Element, input: RuleInput): boolean {
   return holdsWithin([], rule, input);
 }

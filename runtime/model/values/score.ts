@@ -25,6 +25,7 @@ export function leadingInteger(text: string): number | undefined {
   let start = 0;
   while (isSpace(text.charCodeAt(start))) start += 1;
   const sign = text.charCodeAt(start);
+  // 43 is "+", 45 is "-", and 48 is "0".
   const first = sign === 43 || sign === 45 ? start + 1 : start;
   let end = first;
   let value = 0;
@@ -62,7 +63,7 @@ export function formatScore(score: number): string {
   return score >= INFINITY ? "INFINITY" : score <= -INFINITY ? "-INFINITY" : String(score);
 }
 
-/** The limit of validation, which also keeps a damaged CIB from exhausting memory. */
+/** The cap of `countOf`. It equals the limit of validation, and keeps a damaged CIB from exhausting memory. */
 export const MAX_COUNT = 10_000;
 
 /** A whole number that is not negative; 0 if it is malformed. */

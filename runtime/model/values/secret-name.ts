@@ -1,4 +1,5 @@
-// Recognises a secret by its name. `systole status` needs only this, and starts faster without the redaction of CIBs.
+// Recognises a secret by its name. This is apart from ../secrets.ts, so that `systole status` starts without loading
+// the redaction of CIBs.
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
 /**

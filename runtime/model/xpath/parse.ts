@@ -32,14 +32,14 @@ export interface Lookup {
 export interface Step {
   /** Written with `//`. */
   readonly atAnyDepth: boolean;
-  /** Or `*`. */
+  /** An element name, or `*`. */
   readonly name: string;
   readonly conditions: readonly Condition[];
 }
 
 /** Bounds the work for each element, and the depth of the recursion. */
 const MAX_TOKENS = 1_024;
-/** For callers that anybody can reach. A CIB is about ten levels deep. */
+/** The limit of `parseSimplePath`, whose callers take input from any user. A CIB is about ten levels deep. */
 const MAX_SIMPLE_PARTS = 64;
 
 const TOKEN = /[ \t\r\n]*(\/\/|!=|[/[\]()@=,|*]|[A-Za-z_][\w.-]*|'[^']*'|"[^"]*")/gy;
@@ -161,7 +161,7 @@ class Parser {
   }
 }
 
-/** The alternatives of a union. Undefined for any other syntax. */
+/** Parses a selector into its alternative paths, which "|" separates. Undefined for any other syntax. */
 export function parseSelector(text: string): Step[][] | undefined {
   const tokens: string[] = [];
   let length = 0;
@@ -180,8 +180,8 @@ export function parseSelector(text: string): Step[][] | undefined {
 }
 
 /**
- * What agents and patch sets use: one path of names and attribute values, as in `//node_state[@crmd='online']//nvpair`.
- * Undefined for anything else.
+ * Parses the simple form that agents and patch sets use: one path of names and attribute values, as in
+ * `//node_state[@crmd='online']//nvpair`. Undefined for anything else.
  */
 export function parseSimplePath(text: string): Step[] | undefined {
   const [steps, ...others] = text.trim() === "/" ? [] : (parseSelector(text) ?? []);

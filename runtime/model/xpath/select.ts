@@ -4,7 +4,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { isComment } from "../cib/elements.ts";
 import type { Condition, Lookup, Operand, Step } from "./parse.ts";
 
-/** By <configuration>, which is all that a lookup can read. */
+/** Caches the values of each `Lookup` by <configuration>, which is all that a lookup can read. */
 const lookups = new WeakMap<Element, Map<string, ReadonlySet<string>>>();
 
 function valuesOf({ source, steps, attribute }: Lookup, root: Element): ReadonlySet<string> {
@@ -27,7 +27,10 @@ function attributeOf({ attributes }: Element, name: string): string | undefined 
   return Object.hasOwn(attributes, name) ? attributes[name] : undefined;
 }
 
-/** Undefined for a missing attribute, which is neither equal nor unequal to anything. Functions take it as empty. */
+/**
+ * The value of an operand. Undefined for a missing attribute, which is neither equal nor unequal to anything. Functions
+ * take it as empty.
+ */
 function textOf(operand: Operand, one: Element): string | undefined {
   if ("attribute" in operand) return attributeOf(one, operand.attribute);
 
@@ -62,13 +65,13 @@ function holds(condition: Condition, one: Element, root: Element): boolean {
   }
 }
 
-/** Only a lookup needs `root`. */
+/** Whether an element has the name and meets the conditions of a step. Only a `Lookup` needs `root`. */
 export function matchesStep(one: Element, { name, conditions }: Step, root = one): boolean {
   if (name === "*" ? isComment(one) : one.name !== name) return false;
   return conditions.every((condition) => holds(condition, one, root));
 }
 
-/** In document order. `position` is valid only during the call. */
+/** Calls `onMatch` for each selected element, in document order. `position` is valid only during the call. */
 function visitMatches(
   root: Element,
   steps: readonly Step[],

@@ -15,7 +15,10 @@ export function groupOf(tree: readonly ResourceStatus[], resource: string): Reso
   return groupsByMember(tree).get(baseId(resource));
 }
 
-/** Each instance of a globally unique clone is a service, so `app:1` belongs to `web:1`. */
+/**
+ * The id of a resource's group. Each instance of a globally unique clone is a separate service, so the instance number
+ * is kept: `app:1` belongs to `web:1`.
+ */
 export function groupIdOf(tree: readonly ResourceStatus[], resource: string): string | undefined {
   const group = groupOf(tree, resource);
   return group && `${group.id}${resource.slice(baseId(resource).length)}`;

@@ -13,19 +13,19 @@ const name = Type.String({ maxLength: 1_024 });
 const text = Type.String({ maxLength: MAX_MARK_TEXT });
 const flag = Type.Optional(Type.Literal(true));
 
-/** It happened between `earliestEpochMs` and `epochMs`. */
+/** When the observed event happened: between `earliestEpochMs` and `epochMs`. */
 const moment = { epochMs: time, earliestEpochMs: time };
 /** `isPromotable`: the service is up only while an instance is promoted. */
 const instance = { resource: name, node: name, isPromotable: flag };
 
 /**
- * The first two are planned. `rule`: the scheduler stopped it, and no operator had asked. `restarted`: it was gone when
- * its node came back.
+ * Why an instance went down. `requested` and `disabled` are planned. `rule`: the scheduler stopped it, and no operator
+ * had asked. `restarted`: it was gone when its node came back.
  */
 export const DOWN_CAUSES = ["requested", "disabled", "failed", "blocked", "rule", "no-quorum", "restarted"] as const;
 
 export const markSchema = Type.Union([
-  /** An instance serves. `isFound`: it was seen to, without a start or promotion. */
+  /** An instance serves. `isFound`: it was found serving, without a start or promotion. */
   Type.Object({ kind: Type.Literal("up"), ...moment, ...instance, isFound: flag }),
   /** An instance no longer serves, or an operation of one has failed. */
   Type.Object({
@@ -34,7 +34,7 @@ export const markSchema = Type.Union([
     ...instance,
     cause: Type.Enum(DOWN_CAUSES),
     text,
-    /** The one that failed. */
+    /** The operation that failed. */
     operation: Type.Optional(name),
     /** Of a stop: when the change happened that led to it, if one is known. */
     triggerEpochMs: Type.Optional(time),

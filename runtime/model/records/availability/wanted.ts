@@ -16,7 +16,7 @@ export function configuredIn(cib: Element): Configured {
   return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
 }
 
-/** It is a member of a group that is to run without it. */
+/** True if a resource is disabled, but belongs to a group whose first member is to run. */
 export function isLeftOut(configured: Configured, resource: string): boolean {
   const [first] = groupOf(configured.tree, resource)?.members ?? [];
   return first !== undefined && isWanted(configured, first.id) && !isWanted(configured, resource);
@@ -32,7 +32,10 @@ export function isWanted(configured: Configured, resource: string): boolean {
   return ids.has(id) || configured.tree.some(isOfBundle);
 }
 
-/** The members of a group that follow a disabled one are stopped on purpose, too. */
+/**
+ * The ids of a resource and its members, as far as they are to run. The members of a group that follow a disabled
+ * member are stopped on purpose, too.
+ */
 function enabledIds({ id, disabled, members }: ResourceStatus): string[] {
   if (disabled) return [];
   const disabledAt = members.findIndex((member) => member.disabled);

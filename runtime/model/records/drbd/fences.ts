@@ -1,7 +1,8 @@
 // The constraints by which DRBD's fence-peer handler keeps a node with outdated data from being promoted.
 //
-// Unlike safety state, they are ordinary changes for the coordinator: two primaries race for the same constraint, and
-// the loser's change must be stale. An operator may also delete one.
+// Unlike changes of safety state (../safety-state.ts), changes of these constraints are ordinary for the coordinator:
+// two primaries race for the same constraint, and the loser's change must be refused as stale. An operator may also
+// delete such a constraint.
 
 import { diffElements } from "../../../kernel/cib/diff.ts";
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";

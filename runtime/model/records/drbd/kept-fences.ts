@@ -19,7 +19,7 @@ function counterpartOf(constraint: Element, from: Element, to: Element): string 
   return found && idOf(found);
 }
 
-/** With the id under which the handler will look for it. */
+/** The constraint for the resource `rsc`, with the id under which the handler will look for it. */
 function retargeted(constraint: Element, rsc: string): Element {
   const old = constraint.attributes["rsc"] ?? "";
   if (old === rsc) return constraint;

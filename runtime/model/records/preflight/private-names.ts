@@ -15,7 +15,10 @@ const ABOVE_PAIRS = /^(?:status|node_state|transient_attributes|instance_attribu
 /** Without the punctuation after it. */
 const PATH_IN_TEXT = /\/[^\s"'`,;]*[^\s"'`,;.:)]/g;
 
-/** Any part of the attribute that has paths. Nothing is validated, so that a malformed survey is redacted too. */
+/**
+ * The parsed preflight attribute of one node, with its paths and its private directories. Nothing is validated, so that
+ * a malformed survey is redacted too.
+ */
 interface Published {
   readonly value: unknown;
   readonly paths: readonly string[];
@@ -40,7 +43,7 @@ const publishedIn = memoize((pair: Element): Published => {
   return { value, paths, directories };
 });
 
-/** The path itself last. */
+/** The ancestors of a path, then the path itself: /a/b gives /a and /a/b. */
 function prefixesOf(path: string): string[] {
   return [...path.matchAll(/(?<=[^/])(?=\/|$)/g)].map(({ index }) => path.slice(0, index));
 }
@@ -49,14 +52,17 @@ function pathsBelow({ attributes: { name = "", value = "" }, children }: Element
   return [...((!isSecretName(name) && value.match(PATH_IN_TEXT)) || []), ...children.flatMap(pathsBelow)];
 }
 
-/** Read-only users see these in the configuration anyway. */
+/**
+ * The paths that the resources mention. They are not hidden, because read-only users see them in the configuration
+ * anyway.
+ */
 const configuredPaths = memoize((resources: Element) => new Set(pathsBelow(resources).flatMap(prefixesOf)));
 
 class PrivateNames {
   readonly #directories: ReadonlySet<string>;
   readonly #configured: ReadonlySet<string>;
   readonly #numbers = new Map<string, number>();
-  /** The hidden paths that a text would cut short, as at a space. The longest first. */
+  /** The hidden paths that PATH_IN_TEXT would cut short, as at a space. The longest first. */
   readonly #unusual: readonly string[];
 
   constructor(published: readonly Published[], configured: ReadonlySet<string>) {
@@ -67,6 +73,7 @@ class PrivateNames {
       .sort((first, second) => second.length - first.length);
   }
 
+  /** Replaces each name below a private directory with `[hidden-N]`, unless the configuration mentions it. */
   path(path: string): string {
     const prefixes = prefixesOf(path);
     const depth = prefixes.findIndex((prefix) => this.#directories.has(prefix));
@@ -80,7 +87,7 @@ class PrivateNames {
     return prefixes.map(nameOf).join("");
   }
 
-  /** Without numbers, which would change with the lists. */
+  /** Hides the paths in a text. The aliases have no numbers here, because those would change with the lists. */
   text(text: string): string {
     const hide = (path: string) => this.path(path).replace(/\[hidden-\d+\]/g, "[hidden]");
     const usual = this.#unusual.reduce((result, path) => result.replaceAll(path, () => hide(path)), text);
@@ -101,7 +108,7 @@ class PrivateNames {
   });
 }
 
-/** By the section of resources. Clients poll, and the surveys seldom change. */
+/** The latest aliases, by <resources> section. Cached, because clients poll, and the surveys seldom change. */
 const latest = new WeakMap<Element, { readonly pairs: readonly Element[]; readonly names: PrivateNames }>();
 
 function privateNamesOf(cib: Element): PrivateNames | undefined {

@@ -11,8 +11,8 @@ import { closed } from "../../values/schema.ts";
 import { recordedStrays, type Stray } from "../preflight.ts";
 
 /**
- * `light` starts no process without a sign of the service. `full` asks plugins and units. `scripts` also asks scripts,
- * whose monitors may write.
+ * How far a search for stray copies goes. `light` starts no process unless there is a sign of the service. `full` asks
+ * plugins and systemd units. `scripts` also asks scripts, whose monitors may write.
  */
 export const STRAY_SCOPES = ["light", "full", "scripts"] as const;
 export type StrayScope = (typeof STRAY_SCOPES)[number];
@@ -42,7 +42,10 @@ export const stoppedSince = memoize((history: Element): number | undefined => {
   return last.operation === "stop" || isProbe(last) ? last.callId : undefined;
 });
 
-/** From a <node_state>. A record ends with the next operation of its instance there, without any write. */
+/**
+ * The stray copies in a <node_state> that still count. A record lapses with the next operation of its instance on that
+ * node, without any write.
+ */
 export function straysIn(state: Element | undefined): Stray[] {
   const recorded = recordedStrays(state);
   if (recorded.length === 0) return [];

@@ -1,4 +1,6 @@
-// Decides whether a preflight result holds although some of the resource's dependencies do not run on the node.
+// Decides whether a preflight result holds although some of the resource's dependencies do not run on the node. For
+// example, a file may be missing only because its file system is not mounted there. A dependency that would provide the
+// missing thing is called its supplier.
 
 import type { NotReady, PreflightResult } from "../../../../sdk/mod.ts";
 import { agentOf } from "../../cib/resources.ts";
@@ -13,7 +15,8 @@ const RUNTIME_DIRECTORIES = ["/run", "/var/run", "/tmp"];
 export interface PreflightFinding {
   readonly result: PreflightResult;
   /**
-   * Of the missing file, or of the parameters if the result is "ready": as written, and with symbolic links resolved.
+   * The path of the missing file or, if the result is "ready", the paths in the parameters. Each is given as written,
+   * and with symbolic links resolved.
    */
   readonly paths: readonly string[];
 }
@@ -26,6 +29,7 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
   return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 
+/** Whether starting `supplier` might remove a cause of "not ready". */
 export function couldSupply(supplier: Definition, cause: NotReady["cause"], paths: readonly string[]): boolean {
   if (cause === "local") return false;
   if (cause === undefined || cause === "service") return true;
@@ -41,7 +45,10 @@ export function couldSupply(supplier: Definition, cause: NotReady["cause"], path
   return isAnyWithin(paths, directories[supply]);
 }
 
-/** Stricter than `couldSupply`: the check has named what is missing, and the traits of the supplier promise it. */
+/**
+ * The absent dependency that is known to supply what is missing. Stricter than `couldSupply`: the check has named the
+ * missing thing, and the traits of the supplier promise it.
+ */
 function knownSupplier({ result, paths }: PreflightFinding, absent: readonly Definition[]): Definition | undefined {
   // With "ready", the agent has seen only what the mount will hide.
   if (result === "ready") return absent.find((supplier) => isAnyWithin(paths, mountPointsOf(supplier)));
@@ -77,8 +84,9 @@ function awaitedReason({ resource }: Definition, result: PreflightResult): strin
 }
 
 /**
- * A lack that a dependency is known to supply only limits the check. One that it merely could supply is a doubt.
- * `absent`: the resources that this one depends on and that do not run on the node, nearest first.
+ * Turns an agent's finding into the node's result. If a dependency is known to supply what is missing, the result is
+ * unknown by design (`needsStart`). If a dependency merely could supply it, the result is unknown, as a doubt.
+ * `absent`: the resources that this resource depends on and that do not run on the node, nearest first.
  */
 export function qualified(finding: PreflightFinding, absent: readonly Definition[]): Preflight {
   const { result, paths } = finding;
@@ -96,9 +104,10 @@ export function qualified(finding: PreflightFinding, absent: readonly Definition
 }
 
 /**
- * Whether a start would fail without further harm. A plugin's does if this node lacks something: only invalid
- * parameters are fatal, and its monitor decides the stop. A script may give any exit code for both, and the cause
- * `local` includes addresses that no node may take, and servers that a stop would find.
+ * Whether a start would fail without further harm: without a ban from other nodes, and without a failed stop. That
+ * holds for a plugin if this node lacks a file, an address or an interface, because only invalid parameters are fatal,
+ * and its monitor decides the stop. It does not hold for a script, which may give any exit code for both. Nor does it
+ * hold for the cause `local`, which includes addresses that no node may take, and servers that a stop would find.
  */
 export function isContained(resource: Definition["resource"], { result }: PreflightFinding): boolean {
   const cause = result !== "ready" && "notReady" in result ? result.cause : undefined;

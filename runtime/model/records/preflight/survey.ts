@@ -13,10 +13,13 @@ const locationSchema = closed({
   path: line,
   /** With its links resolved, if that differs. */
   realPath: Type.Optional(line),
-  /** Of its file system. For a device, its own path. */
+  /** The mount point of its file system. For a device, its own path. */
   mountPoint: line,
   storage: Type.Enum(["shared", "local", "unknown"]),
-  /** Of that mount or device. It is equal on two nodes only if they run on one kernel, and see the same. */
+  /**
+   * Identifies that mount or device. It is equal on two nodes only if they run on one kernel, and see the same mount or
+   * device.
+   */
   identity: Type.Optional(line),
 });
 export type DataLocation = Type.Static<typeof locationSchema>;
@@ -24,7 +27,7 @@ export type DataLocation = Type.Static<typeof locationSchema>;
 /** How long a node tries to renew its checks and surveys. Well within the timeout of the health check. */
 export const REFRESH_TIMEOUT_MS = 8_000;
 
-/** Of one resource. */
+/** The limit for one resource. */
 export const MAX_SURVEYED_FILES = 256;
 
 const fileSchema = closed({
@@ -39,7 +42,9 @@ const fileSchema = closed({
    * `unknown`: it was not examined, as on a file system that hangs.
    */
   state: Type.Enum(["present", "missing", "empty", "unreadable", "unknown"]),
-  /** Keyed, of the path and the content. Only a regular file that was read has one, and a summarised directory. */
+  /**
+   * A keyed digest of the path and the content. Only a regular file that was read has one, and a summarised directory.
+   */
   digest: Type.Optional(line),
   /** The mode and the names of owner and group, as in "0640 root:ssl-cert". */
   access: Type.Optional(line),
@@ -49,11 +54,14 @@ const fileSchema = closed({
   summary: Type.Optional(closed({ present: count, named: Type.Optional(count) })),
   /** It is on a network or cluster file system, and has no digest. */
   isShared: Type.Optional(Type.Literal(true)),
-  /** Keyed, of what `digest` leaves out: the middle of a large file, or the type of a special one. */
+  /** A keyed digest of what `digest` leaves out: the middle of a large file, or the type of a special file. */
   fullDigest: Type.Optional(line),
   /** No declaration and no configuration names it: it was found in a directory. */
   isUnnamed: Type.Optional(Type.Literal(true)),
-  /** It was found in a way that feature level 7 lacks, so a list without details may not have it. */
+  /**
+   * The file was found by a method that nodes of feature level 7 lack, so their lists (`withoutDetails`) may not have
+   * it.
+   */
   isInferred: Type.Optional(Type.Literal(true)),
   /** It should be equal on all nodes, but the digests or entries do not cover all of its content. */
   isUnread: Type.Optional(Type.Literal(true)),
@@ -62,10 +70,10 @@ export type SurveyedFile = Type.Static<typeof fileSchema>;
 
 const fileList = Type.Immutable(Type.Array(fileSchema, { maxItems: MAX_SURVEYED_FILES }));
 
-/** Of one resource. */
+/** The limit for one resource. */
 export const MAX_IDENTITIES = 32;
 
-/** What a name stands for on the node. */
+/** What the name of a user, group, image or device stands for on the node. */
 const identitySchema = closed({
   kind: Type.Enum(["user", "group", "image", "device"]),
   /** A group goes by the name of its user. */
@@ -78,7 +86,9 @@ const identitySchema = closed({
 export type NamedIdentity = Type.Static<typeof identitySchema>;
 
 const filesSchema = closed({
-  /** Digests are comparable only if this is equal. It changes with the cluster's key. */
+  /**
+   * Identifies the key of the digests, which are comparable only if this is equal. It changes with the cluster's key.
+   */
   keyId: line,
   /** Sorted by path. A file that only a pattern or a directory leads to is not listed where it is missing. */
   entries: fileList,
@@ -97,12 +107,15 @@ export type SurveyedFiles = Type.Static<typeof filesSchema>;
 
 const paths = Type.Immutable(Type.Array(Type.String()));
 
-/** Only a node makes one, for itself or for its remote nodes: whoever chooses the key can guess at contents. */
+/**
+ * The request to survey a resource's files. Only a node makes such a request, for itself or for its remote nodes,
+ * because whoever chooses the key can guess contents from the digests.
+ */
 export const filesRequestSchema = closed({
   key: line,
   added: paths,
   ignored: paths,
-  /** Of the file system resources. Nothing below them is opened. */
+  /** The mount points of the file system resources. Nothing below them is opened. */
   mountPoints: paths,
   service: Type.Optional(closed({ manager: Type.Enum(["systemd", "service", "lsb"]), name: Type.String() })),
   /** No data of the resource has to move. */

@@ -1,4 +1,5 @@
-// Which resources a node checks with their preflight and surveys, and what it knows of them from the CIB.
+// Selects the "targets" of a node: the resources for which it runs preflight checks and surveys (../preflight.ts). Also
+// reads what the CIB says about them on that node.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { append, given, groupBy, memoize, NONE } from "../../../kernel/objects.ts";
@@ -22,7 +23,10 @@ import { isPromotedRole, isTrue, parseBoolean, sameText } from "../../values/tex
 import { type Definition, definitionOn, primitivesById } from "../preflight.ts";
 import { mountPointsOf } from "./suppliers.ts";
 
-/** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */
+/**
+ * The state of a resource on a node. `unsettled`: it has failed, or an operation is pending. A resource without a
+ * history has no presence.
+ */
 export type Presence = "stopped" | "running" | "promoted" | "unsettled";
 
 export interface Target extends Definition {
@@ -44,12 +48,18 @@ export function isPromotable(resource: ConfiguredResource): boolean {
   return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
 }
 
-/** A clone with an instance everywhere ties nothing together. */
+/**
+ * False for a member of a clone that is not promotable. Such a clone has an instance everywhere, so it ties no
+ * resources to one node.
+ */
 export function isOnOneNode(resource: ConfiguredResource): boolean {
   return cloneOf(resource) === undefined || isPromotable(resource);
 }
 
-/** `lasting`: without those of moves, and of rules whose result can change by itself. */
+/**
+ * Which bans count. `current`: all. `lasting`: neither those of moves, nor those of rules whose result can change by
+ * itself.
+ */
 type Bans = "current" | "lasting";
 
 /** What the location constraints say about one id on a node. Those on the promoted role neither ban nor allow. */
@@ -68,7 +78,10 @@ const constraintsById = memoize((located: ReturnType<typeof locatedResources>) =
   return constraints;
 });
 
-/** Reads only the constraints of the ids that are asked for, because a remote node runs few of all resources. */
+/**
+ * Returns the verdict of the location constraints for an id on the node. It reads only the constraints of the ids that
+ * are asked for, because a remote node runs few of all resources.
+ */
 function locationsOn(cib: Element, node: string, moment: Moment, bans: Bans): (id: string) => Verdict {
   const isChanging = changingIn(cib);
   const { input } = configurationAt(cib, moment);
@@ -87,6 +100,7 @@ function locationsOn(cib: Element, node: string, moment: Moment, bans: Bans): (i
         ? sameText(named, attributes.get("#uname"))
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
 
+    // A temporary ban is ignored, and a temporary preference counts as holding.
     const applies = isTemporary ? !isBan : holds;
     const discovery = constraint.attributes["resource-discovery"]?.toLowerCase();
     return { applies, isBan, discovery, isForPromotion: isPromotedRole(role) };
@@ -122,7 +136,10 @@ const familiesIn = cachedPerConfiguration((configuration) =>
   groupBy(primitivesById(configuration).values(), ({ id, parent }) => parent?.id ?? id),
 );
 
-/** Tests primitives by their locations, and by those of their groups and of the resources that they must run with. */
+/**
+ * Returns a test of whether a primitive may run on the node: by its own location constraints, and by those of its group
+ * and of the resources that it must run with.
+ */
 export function runnableOn(cib: Element, node: string, moment: Moment, bans: Bans) {
   const configuration = configurationAt(cib, moment);
   const primitives = primitivesById(configuration);
@@ -146,8 +163,8 @@ function isService(resource: ConfiguredResource): boolean {
 }
 
 /**
- * Tests whether the agent of a primitive may be asked if it runs on the node, also if it is disabled or banned. Not for
- * the parts of a bundle, whose agents need what only an operation supplies.
+ * Returns a test of whether the node may ask a primitive's agent if the service runs there. That includes disabled and
+ * banned primitives. It excludes the parts of a bundle, whose agents need what only an operation supplies.
  */
 export function discoverableOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
   if (isNodeInMaintenance(cib, node, moment)) return () => false;
@@ -183,7 +200,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
 }
 
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
-/** Of the instances of a unique clone, the later in this list counts. */
+/** If the instances of a unique clone differ, the presence that is later in this list counts. */
 const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];
 export const presenceOf = memoize(readPresence);
 
@@ -194,7 +211,7 @@ function readPresence(history: Element): readonly [id: string, Presence] {
   return [base, activity.role === "Promoted" ? "promoted" : "running"];
 }
 
-/** By primitive id, from a <node_state>. */
+/** The presence of each primitive in a <node_state>, by id. */
 export function presencesIn(nodeState: Element | undefined): Map<string, Presence> {
   const presences = new Map<string, Presence>();
   for (const history of historiesOf(nodeState)) {
@@ -240,7 +257,11 @@ export function identityOf({ resource }: Definition) {
   return { id: resource.id, class: agentClass, type, ...given({ provider }) };
 }
 
-/** The instances of an anonymous clone or a bundle have their own data, and none takes over from another. */
+/**
+ * Whether a resource's data must be available on another node after a failover. That is not so for a stateless
+ * resource, nor for the instances of an anonymous clone or a bundle: each has its own data, and none takes over from
+ * another.
+ */
 export function hasMovingData(resource: ConfiguredResource, cib: Element): boolean {
   const isStateless = parseBoolean(resource.meta.get("stateless")) ?? traitsOf(agentOf(resource), cib).stateless;
   if (isStateless || resource.parent?.config.name === "bundle") return false;
@@ -249,7 +270,10 @@ export function hasMovingData(resource: ConfiguredResource, cib: Element): boole
   return !meta || isPromotable(resource) || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1";
 }
 
-/** Undefined if there is nothing to survey. The file system resources of all agents are surveyed by their traits. */
+/**
+ * The arguments for surveying a resource, or undefined if there is nothing to survey. A file system resource of any
+ * agent is surveyed by its traits.
+ */
 export function surveyCall(definition: Definition, cib: Element) {
   const { resource, parameters, traits } = definition;
   const [directory] = mountPointsOf(definition);
@@ -266,7 +290,7 @@ export function surveyCall(definition: Definition, cib: Element) {
 }
 export type SurveyCall = NonNullable<ReturnType<typeof surveyCall>>;
 
-/** Those in the meta attribute of that name. */
+/** The absolute paths in a meta attribute that holds a comma-separated list. */
 export function declaredPaths({ meta }: ConfiguredResource, name: string): string[] {
   const paths = meta.get(name)?.split(",") ?? [];
   return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));

@@ -8,6 +8,7 @@ export type Anchor = "start" | "end" | "word" | "no-word" | "word-begin" | "word
 /** One instruction. Jumps are relative, so that steps can be moved and copied. */
 export type Step =
   | { readonly step: "character"; readonly accepts: (character: string) => boolean }
+  /** Continues only if the position satisfies the anchor. */
   | { readonly step: "spot"; readonly anchor: Anchor }
   /** Saves the position at which a group begins or ends. */
   | { readonly step: "note"; readonly slot: number }
