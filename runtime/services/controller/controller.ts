@@ -41,7 +41,7 @@ import { withDoubt } from "./maintenance/restarted.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
 import { markWaitingFences, reconcileMembers } from "./members.ts";
 import { formatChangedPath } from "./messages.ts";
-import type { Report } from "./planning/background-plan.ts";
+import type { MemberReport } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { recordStoppedNodes } from "./remote/absence.ts";
@@ -280,7 +280,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         return this.#admission.obstacleTo(id) !== undefined;
       },
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
-      onAttempt: (name) => this.#engine.ownership.attempts(name, this.#nowMs),
+      onAttempt: (name) => this.#engine.ownership.onAttempt(name, this.#nowMs),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => {
@@ -293,7 +293,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return context;
   }
 
-  #onReport(report: Report, context: ControllerContext): void {
+  #onReport(report: MemberReport, context: ControllerContext): void {
     if (report.type === "operation-result")
       this.#engine.result(withDoubt(report.result, context), {
         ...context,
@@ -318,9 +318,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const before = this.#quorumState;
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
-    this.#incarnations.standing(quorumState);
+    this.#incarnations.setQuorumState(quorumState);
     this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
-    this.#recovery?.run((log) => log.standing(quorumState));
+    this.#recovery?.run((log) => log.setQuorumState(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
@@ -440,24 +440,60 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- reconciliation ---
 
+  /** Runs after every input. Each phase works on the uncommitted status that the phases before it have written. */
   #advance(isTick: boolean): void {
     this.#withContext((context) => {
+      // A restarted member is about to join. A plan for the view without it would fence it.
       if (this.#rejoinGrace.deadlineMs(this.#nowMs) !== undefined) return;
 
-      // First, because a node loses its attributes when it is marked down.
-      recordKeptStates(context);
-      this.#syncNodeStates(context);
-      restoreAttributes(context);
-      this.#newPlugins.reprobe(context);
-      this.#fences.cancelObsolete(context.incarnationOf);
-      this.#engine.ownership.advance(context, !this.#planning.holdsReports);
-      this.#engine.dropLost(context);
-      if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
-      // Again after planning: a node that the plan releases must be recorded in the same change.
-      recordKeptServices(context);
-      recordKeptStates(context);
+      this.#reconcileStatus(context);
+      this.#dropObsoleteWork(context);
+      this.#planAndDispatch(context, isTick);
+      this.#recordLeavingNodes(context);
       if (this.#planning.isIdle) this.#recovery?.run((log) => log.idle(context));
     });
+    this.#flushStatus();
+  }
+
+  /** Phase 1: makes the status agree with the view and with the approved plugins. */
+  #reconcileStatus(context: ControllerContext): void {
+    // A leaving node's attributes are saved first, because the node loses them when it is marked down.
+    recordKeptStates(context);
+    this.#syncNodeStates(context);
+    restoreAttributes(context);
+    this.#newPlugins.reprobe(context);
+  }
+
+  /**
+   * Phase 2: cancels the fences of nodes that were admitted again, and fails the operations of incarnations that have
+   * ended. It needs the cut-off marks and open incarnations of phase 1, on which `context.incarnationOf` depends.
+   */
+  #dropObsoleteWork(context: ControllerContext): void {
+    this.#fences.cancelObsolete(context.incarnationOf);
+    // This may end the session of a remote node, whose operations are then dropped too.
+    this.#engine.ownership.advance(context, !this.#planning.holdsReports);
+    this.#engine.dropLost(context);
+  }
+
+  /**
+   * Phase 3: makes a plan if one is due, and starts the actions that are ready. The scheduler reads the status of phase
+   * 1. Without phase 2, actions would wait for operations whose results will never come.
+   */
+  #planAndDispatch(context: ControllerContext, isTick: boolean): void {
+    if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
+  }
+
+  /**
+   * Phase 4: records what leaving nodes keep running. Phase 3 may have given a node the permission to leave. The node
+   * exits when it sees that permission, so its records must be part of the same change.
+   */
+  #recordLeavingNodes(context: ControllerContext): void {
+    recordKeptServices(context);
+    recordKeptStates(context);
+  }
+
+  /** Phase 5: sends the edits of all phases to the kernel, unless the previous batch is still being committed. */
+  #flushStatus(): void {
     const request = this.#isActing()
       ? this.#writer?.flush(this.#nowMs, this.#engine.pendingOperations.size)
       : undefined;

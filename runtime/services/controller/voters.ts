@@ -213,7 +213,7 @@ export function reconcileVoters(
   const step = nextStep(working, config.voters, present);
   if (step === undefined || stateOf(working) !== stateOf(committedCib)) return;
   // A step depends on the members, so it must not be repeated in the next view.
-  context.writer.report(step.edits, undefined);
+  context.writer.writeForView(step.edits, undefined);
 
   if (step.votes === undefined) return;
   const changed = [...step.votes].filter(([id, votes]) => votes !== (committedVoters(committedCib)?.get(id) ?? 0));

@@ -55,7 +55,7 @@ export class Fences {
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
   readonly #witnessed = new Map<NodeId, Incarnation>();
   /** The members whose last unfencing in this view has failed. */
-  readonly #unregistered = new Set<NodeId>();
+  readonly #failedUnfencings = new Set<NodeId>();
   readonly #waiting: { readonly target: string; readonly respond: Respond }[] = [];
   #isPrimary = false;
 
@@ -89,11 +89,11 @@ export class Fences {
   }
 
   hasFailedUnfencing(id: NodeId): boolean {
-    return this.#unregistered.has(id);
+    return this.#failedUnfencings.has(id);
   }
 
   viewChanged(): void {
-    this.#unregistered.clear();
+    this.#failedUnfencings.clear();
   }
 
   isFencingRemote(name: string): boolean {
@@ -135,9 +135,9 @@ export class Fences {
     this.#targets.delete(record.target);
     this.#remoteTargets.delete(record.target);
     // If its fence fails too, the device may be at fault, so the node may try to register again.
-    const isUnregistered = !ok && record.action === "on" && this.#isPrimary;
-    if (node !== undefined && isUnregistered) this.#unregistered.add(node.id);
-    else if (node !== undefined) this.#unregistered.delete(node.id);
+    const hasUnfencingFailed = !ok && record.action === "on" && this.#isPrimary;
+    if (node !== undefined && hasUnfencingFailed) this.#failedUnfencings.add(node.id);
+    else if (node !== undefined) this.#failedUnfencings.delete(node.id);
 
     if (ok && node !== undefined && record.action !== "on") {
       this.#incarnations.close(node.id, incarnation);

@@ -31,7 +31,7 @@ export class OpenIncarnations {
    * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a
    * view that is never established, because no later view repeats it once the node is back.
    */
-  standing(quorumState: QuorumState): void {
+  setQuorumState(quorumState: QuorumState): void {
     for (const { id, incarnation, cause } of quorumState.view.departures)
       if (cause === "left") this.#leave(id, incarnation);
     if (!quorumState.established) return;

@@ -22,17 +22,22 @@ export function restartServicesIfDue(context: ControllerContext): void {
 }
 
 /** Constraint sections known to have no pins; checked with every plan. */
-const withoutPins = new WeakSet<Element>();
+const withoutPlacements = new WeakSet<Element>();
 
 /** Removes the constraints that pinned services to their nodes, once a plan has nothing left to do. */
-export function unpinServices(context: ControllerContext): void {
+export function clearPlacements(context: ControllerContext): void {
   const { working } = context.writer;
   const constraints = configSection(working, "constraints");
-  if (!context.primary || constraints === undefined || withoutPins.has(constraints) || holdOf(working) !== undefined)
+  if (
+    !context.primary ||
+    constraints === undefined ||
+    withoutPlacements.has(constraints) ||
+    holdOf(working) !== undefined
+  )
     return;
   const edits = clearPlacementEdits(working);
   if (edits.length === 0) {
-    withoutPins.add(constraints);
+    withoutPlacements.add(constraints);
     return;
   }
   // Services with a ping rule have yet to start. The first result causes the next plan.

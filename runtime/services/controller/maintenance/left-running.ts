@@ -85,6 +85,6 @@ export function restoreLeftovers(context: ControllerContext): void {
     const edits: CibEdit[] = [{ edit: "set", path: nodeStatePath(id), attributes }, history];
     const maintenance = kept.isInMaintenance ? attributeEdit(writer.working, id, "maintenance", "true") : undefined;
     // A report is dropped at a view change, with which the node may be back.
-    writer.report(edits.concat(maintenance ?? []), undefined);
+    writer.writeForView(edits.concat(maintenance ?? []), undefined);
   }
 }

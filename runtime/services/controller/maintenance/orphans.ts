@@ -67,7 +67,7 @@ export function describeOrphans(context: ControllerContext): void {
     ...orderEdits(state, orphans, last),
   ]);
   // A report is dropped at a view change, after which the history may be gone.
-  if (edits.length > 0) context.writer.report(edits, undefined);
+  if (edits.length > 0) context.writer.writeForView(edits, undefined);
 }
 
 function stopEdits(state: Element, { attributes: present }: Element, last: LastDefinitions): CibEdit[] {
@@ -88,21 +88,21 @@ function successorEdits(state: Element, last: LastDefinitions, context: Controll
   const left = mayLeaveAll ? activeResources(cib, nodeId) : unmanagedServices(cib, configurationOf(context), nodeId);
   const failed = historiesOf(state).filter(hasFailedToStop).map(idOf);
   const orphans = [...left, ...failed].filter((id) => !isConfigured(cib, id));
-  const eras = [...new Set(orphans.flatMap((id) => last.get(baseId(id))?.contemporaries ?? []))];
+  const versions = [...new Set(orphans.flatMap((id) => last.get(baseId(id))?.contemporaries ?? []))];
 
   const configured = primitivesIn(configSection(cib, "resources")).map(idOf);
-  const added = configured.filter((id) => eras.some((contemporaries) => !contemporaries.has(id)));
+  const added = configured.filter((id) => versions.some((contemporaries) => !contemporaries.has(id)));
   return listEdits(state, SUCCESSORS, added.slice(0, MAX_SUCCESSORS).join(" "));
 }
 
 function orderEdits(state: Element, orphans: readonly Element[], last: LastDefinitions): CibEdit[] {
-  const eras = new Set(
+  const versions = new Set(
     orphans.filter(isActive).flatMap((orphan) => last.get(baseId(idOf(orphan)))?.prerequisites ?? []),
   );
   const services = historiesOf(state).filter(
     (history) => isActive(history) && history.attributes["class"] !== "stonith",
   );
-  const list = eras.size > 0 && services.length > 1 ? startOrder(services, [...eras]).join(" ") : "";
+  const list = versions.size > 0 && services.length > 1 ? startOrder(services, [...versions]).join(" ") : "";
   return listEdits(state, START_ORDER, list.length > CIB_LIMITS.attributeCharacters ? "" : list);
 }
 

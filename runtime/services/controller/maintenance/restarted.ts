@@ -9,7 +9,7 @@ import { isProbeOperation, type OperationResult } from "../../operation.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { ControllerContext } from "../effects.ts";
 import { INCARNATION, isDown } from "../status/node-states.ts";
-import { survives } from "./returning.ts";
+import { isInheritedAttribute } from "./returning.ts";
 
 const ATTRIBUTES = "transient_attributes";
 
@@ -33,7 +33,7 @@ function inheritedBy(state: Element, before: Element | undefined): Element | und
   const isHeir = report.since <= earlier && earlier < Number(state.attributes[INCARNATION]) && !isDown(before);
   if (!isHeir || childNamed(state, ATTRIBUTES) !== undefined) return undefined;
 
-  const isKept = ({ attributes: { name = "" } }: Element) => survives(name);
+  const isKept = ({ attributes: { name = "" } }: Element) => isInheritedAttribute(name);
   return mapChildren(attributes, (set) => withChildren(set, set.children.filter(isKept)));
 }
 

@@ -32,7 +32,7 @@ const RESTORED = "systole-restored";
 const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
 
 /** Each incarnation is unfenced ("#"), and makes its own reports and preflight checks. */
-export function survives(name: string): boolean {
+export function isInheritedAttribute(name: string): boolean {
   const isOwn =
     name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE;
   return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
@@ -61,7 +61,7 @@ function keptStateText(cib: Element, id: string): string | undefined {
   if (services.length === 0) return undefined;
   const attributes = transientPairs(cib, id)
     .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
-    .filter(([name]) => survives(name));
+    .filter(([name]) => isInheritedAttribute(name));
   const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
   const leftovers = leftoversIn(nodeState(cib, id));
   const isInMaintenance = isTrue(transientAttribute(cib, id, "maintenance"));
@@ -89,12 +89,12 @@ export function restoreAttributes(context: ControllerContext): void {
     const incarnation = `${context.incarnationOf(node.id)}`;
     if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === incarnation) continue;
     const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
-    const valid = isValid ? kept.attributes.filter(([name]) => survives(name)) : [];
+    const valid = isValid ? kept.attributes.filter(([name]) => isInheritedAttribute(name)) : [];
     const missing = valid.filter(([name]) => transientAttribute(cib, id, name) === undefined);
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
     const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
     // A report is dropped at a view change, after which this may be another incarnation.
-    context.writer.report([...edits, mark], undefined);
+    context.writer.writeForView([...edits, mark], undefined);
     if (edits.length > 0) context.replan(`the attributes of ${node.name} were restored`);
   }
 }

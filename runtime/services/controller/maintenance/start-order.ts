@@ -40,14 +40,14 @@ function startCallOf({ children }: Element): number {
 }
 
 /** The ids of the histories. Unrelated services are in the order of their calls, or else of the configuration. */
-export function startOrder(histories: readonly Element[], eras: readonly Prerequisites[]): string[] {
+export function startOrder(histories: readonly Element[], versions: readonly Prerequisites[]): string[] {
   const primitiveOf = (history: Element) => baseId(idOf(history));
   const started = histories.toSorted((a, b) => startCallOf(a) - startCallOf(b));
-  const configured = eras.flatMap((era) => [...era.keys()]);
+  const configured = versions.flatMap((version) => [...version.keys()]);
   const hasAllCalls = started.every((history) => startCallOf(history) > 0);
 
   const ids = [...(hasAllCalls ? [] : configured), ...started.map(primitiveOf), ...configured];
-  const edges = new Map(ids.map((id) => [id, eras.flatMap((era) => era.get(id) ?? [])]));
+  const edges = new Map(ids.map((id) => [id, versions.flatMap((version) => version.get(id) ?? [])]));
   const sorted = [...componentsOf(edges.keys(), (id, edge) => edges.get(id)?.[edge])].flat();
 
   const ranks = new Map(sorted.map((id, rank) => [id, rank]));

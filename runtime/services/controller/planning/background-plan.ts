@@ -21,7 +21,7 @@ export const MAX_STALE_PLANS = 5;
  */
 export const PLAN_TIMEOUT_MS = 60_000;
 
-export type Report = Extract<
+export type MemberReport = Extract<
   ControllerInput,
   { type: "operation-result" | "operations-under-way" | RemoteReport["type"] }
 >;
@@ -36,7 +36,7 @@ export interface PendingPlan {
 
 export class BackgroundPlan {
   pending: PendingPlan | undefined;
-  #held: Report[] = [];
+  #held: MemberReport[] = [];
   #lastId = 0;
   #stale = 0;
 
@@ -59,11 +59,11 @@ export class BackgroundPlan {
     return this.#lastId;
   }
 
-  hold(report: Report): void {
+  hold(report: MemberReport): void {
     this.#held.push(report);
   }
 
-  release(): readonly Report[] {
+  release(): readonly MemberReport[] {
     return this.#held.splice(0);
   }
 

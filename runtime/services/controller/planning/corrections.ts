@@ -69,7 +69,8 @@ export class Corrections {
 
     const edits = failures
       .filter(
-        (failure) => differs(seen, cib, failure) && (this.#blamed.has(failure.key) || isDown(cib, failure.resource)),
+        (failure) =>
+          differs(seen, cib, failure) && (this.#blamed.has(failure.key) || runsNowhere(cib, failure.resource)),
       )
       .flatMap((failure) => clearingEdits(cib, failure));
     if (edits.length === 0) return;
@@ -83,12 +84,12 @@ export class Corrections {
 export function correctedFailures(before: Element, after: Element, moment: Moment): Failure[] {
   return recoveredFailures(after).filter(
     ({ resource }) =>
-      isDown(after, resource) &&
+      runsNowhere(after, resource) &&
       circumstancesOf(before, baseId(resource), moment) !== circumstancesOf(after, baseId(resource), moment),
   );
 }
 
-export function isDown(cib: Element, resource: string): boolean {
+export function runsNowhere(cib: Element, resource: string): boolean {
   return !nodeStates(cib).some((state) => isHealthyOn(cib, idOf(state), resource));
 }
 

@@ -28,7 +28,7 @@ import type { TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 
 /** A container as it was defined before a change. */
-interface Pin {
+interface FormerContainer {
   readonly change: number;
   readonly container: Primitive;
 }
@@ -42,18 +42,18 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
   for (const rollout of rollouts) bundles.set(rollout.bundle, rollout);
   if (bundles.size === 0) return graph;
 
-  const pinned = [...bundles].flatMap(([id, rollout]) => {
+  const containers = [...bundles].flatMap(([id, rollout]) => {
     const name = FORMER_CONTAINERS.name + id;
     const recorded = recordNamed(writer.working, name)?.pair.attributes["value"];
-    const pins = pinsOf(id, recorded?.split(" ").map(Number) ?? [], rollout, context);
-    const value = pins.some(Boolean) ? pins.map((pin) => pin?.change ?? 0).join(" ") : undefined;
+    const formers = formerContainersOf(id, recorded?.split(" ").map(Number) ?? [], rollout, context);
+    const value = formers.some(Boolean) ? formers.map((former) => former?.change ?? 0).join(" ") : undefined;
     if (context.primary && value !== recorded) writer.write([clusterRecordEdit(writer.working, name, value)]);
-    return pins.flatMap((pin) => pin?.container ?? []);
+    return formers.flatMap((former) => former?.container ?? []);
   });
 
   const synapses = graph.synapses.map((synapse) => {
     const { action } = synapse;
-    const former = action.operation === "start" && pinned.find(({ id }) => id === action.primitive?.id);
+    const former = action.operation === "start" && containers.find(({ id }) => id === action.primitive?.id);
     if (!former) return synapse;
 
     const meta = Object.entries(action.attributes).filter(([name]) => /^crm_/i.test(name));
@@ -63,7 +63,12 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
 }
 
 /** By the index of the replica, like `recorded`. */
-function pinsOf(id: string, recorded: readonly number[], rollout: Rollout | undefined, context: ControllerContext) {
+function formerContainersOf(
+  id: string,
+  recorded: readonly number[],
+  rollout: Rollout | undefined,
+  context: ControllerContext,
+) {
   const cib = context.writer.working;
   const present = readBundle(cib, id, context);
   const log = context.config.storedLog?.();
@@ -76,7 +81,7 @@ function pinsOf(id: string, recorded: readonly number[], rollout: Rollout | unde
   const histories = nodeStates(cib)
     .flatMap(historiesOf)
     .filter((history) => ids.has(idOf(history)));
-  return present.replicas.map(({ container, ip, connection }, index): Pin | undefined => {
+  return present.replicas.map(({ container, ip, connection }, index): FormerContainer | undefined => {
     if (!recorded[index] && !rollout?.waiting?.includes(container.id)) return undefined;
 
     const latest = histories

@@ -12,7 +12,7 @@ import { traitsOf } from "../../../model/plugins/traits.ts";
 import { hasNotReadyIn, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
 import { failurePolicyOf } from "../../../model/status/configured.ts";
 import type { ControllerContext } from "../effects.ts";
-import { clearingEdits, type Failure, isDown, recoveredFailures } from "./corrections.ts";
+import { clearingEdits, type Failure, recoveredFailures, runsNowhere } from "./corrections.ts";
 
 /** A storage array can boot for ten minutes after a power cut. */
 const LATE_DISK_MS = 15 * 60_000;
@@ -34,7 +34,7 @@ export class LateDisks {
     const cib = context.writer.working;
     if (cib === this.#seen) return;
     this.#seen = cib;
-    this.#retried = this.#retried.filter(({ resource }) => isDown(cib, resource));
+    this.#retried = this.#retried.filter(({ resource }) => runsNowhere(cib, resource));
     if (this.#awaited.size === 0 && !nodeStates(cib).some(hasNotReadyIn)) return;
 
     const moment = momentAt(context.epochMs, context.config.timeZoneOffsetMinutes);
@@ -42,7 +42,7 @@ export class LateDisks {
       preflightOf(cib, resource, nodeState(cib, nodeId)?.attributes["uname"] ?? "", moment).state;
     const awaited = recoveredFailures(cib)
       .filter((failure) => this.#mayRetry(failure, context.epochMs) && isMountFailure(cib, failure, moment))
-      .filter((one) => this.#awaited.has(one.key) || (stateOf(one) === "not-ready" && isDown(cib, one.resource)));
+      .filter((one) => this.#awaited.has(one.key) || (stateOf(one) === "not-ready" && runsNowhere(cib, one.resource)));
     this.#awaited = new Set(awaited.map(({ key }) => key));
 
     const arrived = awaited.filter((failure) => stateOf(failure) === "ready");

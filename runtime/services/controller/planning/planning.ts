@@ -11,7 +11,7 @@ import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import type { LoopDetector } from "../loops/detector.ts";
-import { unpinServices } from "../maintenance/cluster-restart.ts";
+import { clearPlacements } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
 import { restoreLeftovers } from "../maintenance/left-running.ts";
@@ -24,7 +24,7 @@ import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
-import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
+import { BackgroundPlan, type MemberReport, type PendingPlan } from "./background-plan.ts";
 import { Corrections } from "./corrections.ts";
 import { withFormerContainers } from "./former-containers.ts";
 import { LateDisks } from "./late-disks.ts";
@@ -53,7 +53,7 @@ export interface PlanningDeps {
   readonly options: () => Properties;
   /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
-  readonly onReport: (report: Report) => void;
+  readonly onReport: (report: MemberReport) => void;
 }
 
 export class Planning {
@@ -132,7 +132,7 @@ export class Planning {
     this.#followUps = 0;
   }
 
-  report(report: Report): void {
+  report(report: MemberReport): void {
     if (this.#background.pending === undefined) this.#deps.onReport(report);
     else this.#background.hold(report);
   }
@@ -283,7 +283,7 @@ export class Planning {
     this.#reportProblems(plan.problems, context);
     if (publishRollouts(plan, context)) this.#followUps = 0;
     this.#deps.loops?.run((loops) => loops.planned(graph, this.#deps.engine.pendingOperations, context));
-    if (graph.synapses.length === 0) unpinServices(context);
+    if (graph.synapses.length === 0) clearPlacements(context);
     else if (!continuesProbing) {
       const text = formatTransition(graph, this.#count, reason);
       context.report({ kind: "transition", code: "begins", text, severity: "info" });

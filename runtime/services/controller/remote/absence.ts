@@ -23,7 +23,7 @@ import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { activeResources, historyOf, historyPath, isActive } from "../status/history.ts";
 import { forgetEdits } from "../status/node-states.ts";
-import { DOWN, liveOwner, release } from "./sessions.ts";
+import { DISCONNECTED, endSession, liveOwner } from "./sessions.ts";
 
 /** `silentMs`: the time since its last sign of life, if that is known. */
 export function recordLoss(
@@ -37,7 +37,7 @@ export function recordLoss(
   if (isLost(state)) return;
 
   const heard = silentMs === undefined ? null : `${Math.round(context.epochMs - silentMs)}`;
-  context.writer.report([stateEdit(name, { in_ccm: "false", [LOST]: "true", [LAST_HEARD]: heard })], undefined);
+  context.writer.writeForView([stateEdit(name, { in_ccm: "false", [LOST]: "true", [LAST_HEARD]: heard })], undefined);
 
   const text = `${name} is lost: ${reason}. Its resources may still run there`;
   const about = { node: name, ...given({ durationMs: silentMs }) };
@@ -49,7 +49,7 @@ export function recordLoss(
 /** A monitor of its connection has succeeded. In a new view, the failure before it may be repeated after the attach. */
 export function recordReturn(name: string, { writer }: ControllerContext): void {
   if (isLost(remoteState(writer.working, name)))
-    writer.report([stateEdit(name, { in_ccm: "true", [LOST]: null, [LAST_HEARD]: null })], undefined);
+    writer.writeForView([stateEdit(name, { in_ccm: "true", [LOST]: null, [LAST_HEARD]: null })], undefined);
 }
 
 export function recordFence(name: string, context: ControllerContext): void {
@@ -73,7 +73,7 @@ export function recordStoppedNodes(context: ControllerContext): void {
   for (const name of primary ? emptyRemoteNodes(writer.working) : []) {
     if (remoteState(writer.working, name) !== undefined || !remoteNodes(writer.working).has(name)) continue;
 
-    writer.write([stateEdit(name, { ...DOWN, node_fenced: "0", [ISSUED_EPOCH]: "0" })]);
+    writer.write([stateEdit(name, { ...DISCONNECTED, node_fenced: "0", [ISSUED_EPOCH]: "0" })]);
     awaitDaemon(name, `${name} was stopped with the cluster`, context);
   }
 }
@@ -89,11 +89,11 @@ export function recordOff(name: string, context: ControllerContext): void {
   const before = writer.working;
   const state = remoteState(before, name);
   const owner = liveOwner(name, context);
-  if (owner !== undefined) release({ remote: name, epoch: owner.epoch }, owner.member, context);
+  if (owner !== undefined) endSession({ remote: name, epoch: owner.epoch }, owner.member, context);
 
   // The new epoch outdates every report from before.
   const attributes = {
-    ...DOWN,
+    ...DISCONNECTED,
     [LOST]: null,
     [ADDRESS]: null,
     [UNREACHED_BY]: null,
@@ -105,7 +105,7 @@ export function recordOff(name: string, context: ControllerContext): void {
 }
 
 /** The member can reach the daemon again. */
-export function admit(name: string, member: NodeId, context: ControllerContext): void {
+export function allowConnection(name: string, member: NodeId, context: ControllerContext): void {
   const { writer } = context;
   const isHeld = context.incarnationOf(name) === undefined;
   const edit = isHeld ? attributeEdit(writer.working, name, "shutdown", null) : undefined;
@@ -132,13 +132,13 @@ export function recordStop(name: string, epoch: number, context: ControllerConte
   const edits: CibEdit[] = [
     ...(history === undefined ? [] : [{ edit: "delete", path: history } as const]),
     stateEdit(name, {
-      ...DOWN,
+      ...DISCONNECTED,
       ...issued,
       ...(isEmpty ? { [ADDRESS]: null } : busy),
       ...(!needsFence && { [LOST]: null }),
     }),
   ];
-  context.writer.report(edits, undefined);
+  context.writer.writeForView(edits, undefined);
 
   const text = `${name} is disconnected`;
   if (isConnected(state)) context.report({ kind: "view", code: "remote-left", text, severity: "info", node: name });

@@ -63,7 +63,7 @@ export function recordAttach(report: Attach, member: NodeId, context: Controller
   // It was the former daemon that asked to leave.
   const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
   const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
-  context.writer.report([...edits, ...leftBehindEdits(remote, context)], undefined);
+  context.writer.writeForView([...edits, ...leftBehindEdits(remote, context)], undefined);
   setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
   if (isBooted) {
     // With the failure of its connection, the node would not be probed before its services start elsewhere.

@@ -24,7 +24,7 @@ import { unobservedOn } from "../../start-records/reported.ts";
 import type { ControllerContext } from "../effects.ts";
 import { keptHistoryEdit, leftoversIn } from "../maintenance/left-running.ts";
 import { awaitDaemon } from "./absence.ts";
-import { DOWN } from "./sessions.ts";
+import { DISCONNECTED } from "./sessions.ts";
 
 /** By node. */
 const recordedStopsIn = memoize((records: readonly SafetyRecord[]): ReadonlyMap<string, string | undefined> => {
@@ -32,40 +32,41 @@ const recordedStopsIn = memoize((records: readonly SafetyRecord[]): ReadonlyMap<
   return new Map(stops.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]));
 });
 
-const stoppedStates = nodeStatesWhere((state) => hasStopped(state) && isDisconnected(state));
+const stoppedStates = nodeStatesWhere((state) => wasConnectedSinceFence(state) && isCleanlyDisconnected(state));
 
 /** Restores a lost state from its record, and otherwise makes the record follow the state. */
 export function reconcileCleanStops(context: ControllerContext): void {
   const { writer, primary } = context;
   if (!primary) return;
 
-  const texts = recordedStopsIn(safetyRecords(writer.working));
+  const records = recordedStopsIn(safetyRecords(writer.working));
   const stopped = stoppedStates(writer.working).map(idOf);
   const nodes = remoteNodes(writer.working);
 
-  for (const name of new Set([...texts.keys(), ...stopped])) {
-    const isKept = nodes.get(name)?.kind === "remote";
-    if (isKept && texts.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
+  for (const name of new Set([...records.keys(), ...stopped])) {
+    const isRemoteNode = nodes.get(name)?.kind === "remote";
+    if (isRemoteNode && records.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
 
-    const stop = isKept ? cleanStopOf(writer.working, name, texts.has(name)) : undefined;
+    const stop = isRemoteNode ? cleanStopOf(writer.working, name, records.has(name)) : undefined;
     const text = stop && JSON.stringify(stop);
-    if (text !== texts.get(name))
-      writer.report([clusterRecordEdit(writer.working, REMOTE_STOP.name + name, text)], undefined);
+    if (text !== records.get(name))
+      writer.writeForView([clusterRecordEdit(writer.working, REMOTE_STOP.name + name, text)], undefined);
   }
 }
 
-function isDisconnected(state: Element): boolean {
+function isCleanlyDisconnected(state: Element): boolean {
   return (isUnused(state) || LEFT_RUNNING in state.attributes) && !isLost(state);
 }
 
 /** A fence begins no record, so that a failover waits for no disk. */
-function hasStopped({ attributes }: Element): boolean {
+function wasConnectedSinceFence({ attributes }: Element): boolean {
   return INCARNATION in attributes && attributes["node_fenced"] === "0";
 }
 
 function cleanStopOf(cib: Element, name: string, isRecorded: boolean): RemoteStop | undefined {
   const state = remoteState(cib, name);
-  if (state === undefined || !isDisconnected(state) || !(isRecorded || hasStopped(state))) return undefined;
+  if (state === undefined || !isCleanlyDisconnected(state) || !(isRecorded || wasConnectedSinceFence(state)))
+    return undefined;
 
   const { agents: active, promoted } = leftoversIn(state);
   const agents = [...active, ...unobservedOn(cib, name)];
@@ -79,8 +80,13 @@ function restoreState(name: string, context: ControllerContext): void {
   const stop = remoteStopOf(writer.working, name);
   if (stop === undefined) return;
 
-  const busy = stop.agents.length > 0 && { expected: "member", [LEFT_RUNNING]: "true" };
-  const attributes = { ...DOWN, ...busy, node_fenced: "0", [ISSUED_EPOCH]: `${issuedEpoch(writer.working, name)}` };
+  const withServices = stop.agents.length > 0 && { expected: "member", [LEFT_RUNNING]: "true" };
+  const attributes = {
+    ...DISCONNECTED,
+    ...withServices,
+    node_fenced: "0",
+    [ISSUED_EPOCH]: `${issuedEpoch(writer.working, name)}`,
+  };
   writer.write([stateEdit(name, attributes), keptHistoryEdit(name, stop)]);
 
   const reason = `${name} was disconnected before the cluster started`;

@@ -27,7 +27,7 @@ import type { PendingOperations } from "../transition/pending-operations.ts";
 import { recordLoss } from "./absence.ts";
 import { Addresses } from "./addresses.ts";
 import { ATTACH_MS, Search } from "./search.ts";
-import { liveOwner, release, sendToSession, setUnreached, updateState } from "./sessions.ts";
+import { endSession, liveOwner, sendToSession, setUnreached, updateState } from "./sessions.ts";
 
 /** Between two checks while something is undecided. */
 const CHECK_INTERVAL_MS = 250;
@@ -75,7 +75,7 @@ export class Ownership {
   }
 
   /** A member is about to attach. Returns the node's detection time. */
-  attempts(name: string, nowMs: number): number {
+  onAttempt(name: string, nowMs: number): number {
     this.#checkAtMs = nowMs;
     return this.detectionMs(name);
   }
@@ -106,7 +106,7 @@ export class Ownership {
     for (const terms of this.#terms.values()) {
       const { node: name } = terms;
       const attempt = attemptsByNode.get(name)?.find(({ epoch }) => epoch >= issuedEpoch(context.writer.working, name));
-      const search = this.#count(terms, attempt, context);
+      const search = this.#updateSearch(terms, attempt, context);
 
       if (isInformed && search !== undefined) this.#decide(terms, search, attempt, context);
       else if (isInformed && attempt !== undefined) this.#limitMove(terms, attempt, context);
@@ -122,7 +122,7 @@ export class Ownership {
   }
 
   /** Begins, continues or ends the search for a node. Returns it if a member is trying. */
-  #count(terms: OwnershipTerms, attempt: Attempt | undefined, context: ControllerContext): Search | undefined {
+  #updateSearch(terms: OwnershipTerms, attempt: Attempt | undefined, context: ControllerContext): Search | undefined {
     const { node: name } = terms;
     const { writer, nowMs } = context;
     const state = remoteState(writer.working, name);
@@ -169,7 +169,7 @@ export class Ownership {
 
     setUnreached(name, context, (id) => context.incarnationOf(id) !== undefined && !successors.includes(id));
     revoke(name, context);
-    if (owner !== undefined) release({ remote: name, epoch: owner.epoch }, owner.member, context);
+    if (owner !== undefined) endSession({ remote: name, epoch: owner.epoch }, owner.member, context);
     search.step(undefined, context.nowMs);
   }
 

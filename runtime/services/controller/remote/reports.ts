@@ -15,12 +15,12 @@ import {
 } from "../../remote/node-state.ts";
 import type { ControllerContext } from "../effects.ts";
 import { historyOf } from "../status/history.ts";
-import { admit, recordOff, reportReboot } from "./absence.ts";
+import { allowConnection, recordOff, reportReboot } from "./absence.ts";
 import { recordAddress } from "./addresses.ts";
 import { hasCrashedAtWork, isNewBoot, recordAttach } from "./attach.ts";
 import type { Ownership } from "./ownership.ts";
 import { Search } from "./search.ts";
-import { liveOwner, release, reprobe, setUnreached, updateState } from "./sessions.ts";
+import { endSession, liveOwner, reprobe, setUnreached, updateState } from "./sessions.ts";
 
 export function handleReport(
   ownership: Ownership,
@@ -41,20 +41,20 @@ export function handleReport(
       // An epoch that no coordinator remembers: the status was lost, and the clock is behind.
       if (report.laterEpoch > issuedEpoch(cib, remote))
         context.writer.write([stateEdit(remote, { [ISSUED_EPOCH]: `${report.laterEpoch}` })]);
-      release(report, from, context);
+      endSession(report, from, context);
       break;
     case "remote-silent":
       if (isOwner) silent(ownership, report, from, context);
       break;
     case "remote-lost":
-      if (!isOwner) release(report, from, context);
+      if (!isOwner) endSession(report, from, context);
       // Otherwise the failure of the monitor follows, with its policy.
       else if (!historyOf(cib, `${from}`, remote)?.children.some(isRecurring))
         ownership.lose(remote, report.reason, context);
       break;
     case "remote-rebooted":
       if (isOwner) rebooted(ownership, report, from, context);
-      else release(report, from, context);
+      else endSession(report, from, context);
       break;
     case "remote-answers":
       answered(ownership, report, from, context);
@@ -77,10 +77,10 @@ function attached(
   const isOutdated = !isOwner && epoch < issuedEpoch(cib, remote);
   const search = ownership.searchOf(remote);
 
-  if (isOutdated) release(report, from, context);
+  if (isOutdated) endSession(report, from, context);
   else if (isNewBoot(report, cib) && ownership.termsOf(remote)?.isManaged) rebooted(ownership, report, from, context);
   else if (!isOwner && search?.isUnannounced && hasCrashedAtWork(report, cib)) {
-    release(report, from, context);
+    endSession(report, from, context);
     ownership.lose(remote, "its daemon has crashed", context);
   } else {
     recordAttach(report, from, context);
@@ -93,7 +93,7 @@ function rebooted(ownership: Ownership, session: Session, owner: NodeId, context
   const { remote } = session;
   ownership.endSearch(remote, context);
   if (ownership.termsOf(remote)?.isManaged === false) {
-    release(session, owner, context);
+    endSession(session, owner, context);
     reprobe(remote, owner, context);
   } else {
     recordOff(remote, context);
@@ -128,5 +128,5 @@ function answered(ownership: Ownership, { remote, epoch }: Session, member: Node
   const isFenced = isRestartable || context.isFencingRemote(remote);
   const mayReturn = liveOwner(remote, context) === undefined && !isFenced;
   if (mayReturn && updateState(remote, LOST, undefined, context)) context.replan(`${remote} answers again`);
-  admit(remote, member, context);
+  allowConnection(remote, member, context);
 }

@@ -12,7 +12,7 @@ import type { ControllerContext } from "../effects.ts";
 import { historyOf, isActive, isHealthyOn } from "../status/history.ts";
 import { awaitDaemon, recordReturn, recordStop } from "./absence.ts";
 import type { Ownership } from "./ownership.ts";
-import { liveOwner, release, reprobe, setUnreached } from "./sessions.ts";
+import { endSession, liveOwner, reprobe, setUnreached } from "./sessions.ts";
 
 /** Returns true for a result that is not to be recorded: it shows no more than that its member lacks the node. */
 export function dismissResult(ownership: Ownership, result: OperationResult, context: ControllerContext): boolean {
@@ -29,12 +29,12 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
     const hasFailed = history !== undefined && isActive(history) && !isHealthyOn(cib, `${member}`, name);
     const isDismissed = intervalMs > 0 && isFailure(result) && !hasFailed;
 
-    if (owner?.member === member) release({ remote: name, epoch: owner.epoch }, member, context);
+    if (owner?.member === member) endSession({ remote: name, epoch: owner.epoch }, member, context);
     if (isDismissed) reprobe(name, member, context);
     return isDismissed;
   }
 
-  if (meta[EPOCH_META] === undefined || counts(ownership, result, context)) return false;
+  if (meta[EPOCH_META] === undefined || belongsInHistory(ownership, result, context)) return false;
 
   reprobe(name, member, context);
   if (action === "migrate_from" && owner !== undefined && owner.member !== member) {
@@ -47,7 +47,7 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
 }
 
 /** Whether the result of an attempt belongs in the history. */
-function counts(ownership: Ownership, result: OperationResult, context: ControllerContext): boolean {
+function belongsInHistory(ownership: Ownership, result: OperationResult, context: ControllerContext): boolean {
   const { action, resource, meta } = result.operation;
   if (!isFailure(result)) return liveOwner(resource.id, context)?.member === result.node;
   if (action !== "start") return false;

@@ -25,7 +25,7 @@ import { type ControllerContext, nodeName } from "../effects.ts";
 import { isHealthyOn } from "../status/history.ts";
 import { forgetResourceEdits } from "../status/results.ts";
 
-export const DOWN = { in_ccm: "false", expected: "down", [OWNER]: null, [LEFT_RUNNING]: null } as const;
+export const DISCONNECTED = { in_ccm: "false", expected: "down", [OWNER]: null, [LEFT_RUNNING]: null } as const;
 
 /**
  * The epoch for a new connection, and the edit that must be committed before it is used. The clock covers a status that
@@ -36,7 +36,12 @@ export function nextEpoch(name: string, { writer, epochMs }: ControllerContext):
   const isNew = remoteState(writer.working, name) === undefined;
   return {
     epoch,
-    edit: stateEdit(name, { ...(isNew ? DOWN : {}), [LEFT_RUNNING]: null, [LOST]: null, [ISSUED_EPOCH]: `${epoch}` }),
+    edit: stateEdit(name, {
+      ...(isNew ? DISCONNECTED : {}),
+      [LEFT_RUNNING]: null,
+      [LOST]: null,
+      [ISSUED_EPOCH]: `${epoch}`,
+    }),
   };
 }
 
@@ -50,7 +55,7 @@ export function updateState(
   const state = remoteState(writer.working, name);
   if (state === undefined || state.attributes[attribute] === value) return false;
 
-  writer.report([stateEdit(name, { [attribute]: value ?? null })], undefined);
+  writer.writeForView([stateEdit(name, { [attribute]: value ?? null })], undefined);
   return true;
 }
 
@@ -67,7 +72,7 @@ export function setUnreached(
 }
 
 /** Ends a member's session. Its connection is probed again, unless it has failed: the scheduler needs that failure. */
-export function release({ remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
+export function endSession({ remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
   const { writer } = context;
   sendToSession({ remote, epoch }, member, { type: "release" }, context);
 

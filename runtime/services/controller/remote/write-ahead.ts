@@ -53,7 +53,7 @@ export function sendOperation(pending: PendingOperation, all: PendingOperations,
   };
 
   // A report is dropped at a view change, and so is an operation that its node does not know.
-  if (edits.length > 0) context.writer.report(edits, send);
+  if (edits.length > 0) context.writer.writeForView(edits, send);
   else send();
 }
 
@@ -90,7 +90,7 @@ export function probeAbandoned(name: string, all: PendingOperations, context: Co
     if (pending.every(({ attributes }) => all.has(attributes["transition-key"] ?? ""))) continue;
 
     context.send(name, { type: "history-clear", resource });
-    writer.report([reportEdit(name, history), ...forgetResourceEdits(writer.working, name, resource)], undefined);
+    writer.writeForView([reportEdit(name, history), ...forgetResourceEdits(writer.working, name, resource)], undefined);
     context.replan(`nothing is known of the last operation of ${resource} on ${name}`);
   }
 }

@@ -27,7 +27,7 @@ export const INSIST_MS = 5_000;
 interface Item {
   readonly edits: readonly CibEdit[];
   readonly onCommit: (() => void) | undefined;
-  readonly isReport: boolean;
+  readonly isForView: boolean;
   readonly isNeeded?: (() => boolean) | undefined;
 }
 
@@ -74,20 +74,20 @@ export class StatusWriter {
 
   /** Applies the edits to the working tree at once. `onCommit` is called on commit. */
   write(edits: readonly CibEdit[], onCommit?: () => void): void {
-    this.#add({ edits, onCommit, isReport: false });
+    this.#add({ edits, onCommit, isForView: false });
   }
 
   /** Like `write`, but dropped at a view change. */
-  report(edits: readonly CibEdit[], onCommit: (() => void) | undefined): void {
-    this.#add({ edits, onCommit, isReport: true });
+  writeForView(edits: readonly CibEdit[], onCommit: (() => void) | undefined): void {
+    this.#add({ edits, onCommit, isForView: true });
   }
 
   /** Like `write`, but `isNeeded` is asked before the edits are given up. If so, they stay, and all later ones wait. */
   insist(edits: readonly CibEdit[], isNeeded: () => boolean): void {
-    this.#add({ edits, onCommit: undefined, isReport: false, isNeeded });
+    this.#add({ edits, onCommit: undefined, isForView: false, isNeeded });
   }
 
-  #add({ edits: given, onCommit, isReport, isNeeded }: Item): void {
+  #add({ edits: given, onCommit, isForView, isNeeded }: Item): void {
     const valid = sanitizeEdits(given);
     if (!valid.ok) return;
     const { edits } = valid;
@@ -103,7 +103,7 @@ export class StatusWriter {
       onCommit();
       return;
     }
-    this.#waiting.push({ edits, onCommit, isReport, isNeeded });
+    this.#waiting.push({ edits, onCommit, isForView, isNeeded });
   }
 
   get deadlineMs(): number | undefined {
@@ -118,7 +118,7 @@ export class StatusWriter {
     this.#isPaused = false;
 
     const gathers = expected >= MANY_RESULTS && nowMs < this.#gathersUntilMs && this.#sendSingly === 0;
-    if (gathers && this.#waiting.every((item) => item.isReport)) return undefined;
+    if (gathers && this.#waiting.every((item) => item.isForView)) return undefined;
     this.#gathersUntilMs = undefined;
     this.#count += 1;
     let size = this.#waiting[0]?.edits.length ?? 0;
@@ -148,7 +148,7 @@ export class StatusWriter {
 
   /** Rebases on the CIB of a new view, and drops uncommitted reports. */
   viewChanged(cib: Element): void {
-    this.#waiting = [...(this.#batch?.items ?? []), ...this.#waiting].filter((item) => !item.isReport);
+    this.#waiting = [...(this.#batch?.items ?? []), ...this.#waiting].filter((item) => !item.isForView);
     this.#batch = undefined;
     this.#attempts = 0;
     this.#sendSingly = 0;

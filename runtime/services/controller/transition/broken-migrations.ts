@@ -27,7 +27,7 @@ function mark({ resource, meta }: Operation, end: "source" | "target", name: str
 
   const path = [...historyPath(`${node.id}`), { name: "lrm_resource", id: resource.id }];
   const peer = meta[end === "source" ? "migrate_target" : "migrate_source"] ?? "";
-  context.writer.report([{ edit: "set", path, attributes: { [name]: peer } }], undefined);
+  context.writer.writeForView([{ edit: "set", path, attributes: { [name]: peer } }], undefined);
 }
 
 export function isMarkedFailed(node: NodeKey, resource: string, { writer }: ControllerContext): boolean {

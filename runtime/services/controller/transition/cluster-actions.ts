@@ -35,7 +35,7 @@ export function clusterAction(
     case "do_shutdown":
       // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next
       // incarnation unprobed.
-      writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
+      writer.writeForView([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
       context.report({
         kind: "view",
         code: "may-leave",

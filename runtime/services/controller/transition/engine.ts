@@ -340,7 +340,7 @@ export class TransitionEngine {
    */
   #mayLeave(run: TransitionRun, node: ExecutorNode): boolean {
     if (this.pendingOperations.migratesTo(node.name)) return false;
-    return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
+    return !this.pendingOperations.othersOn(run.number, node.id) && !run.awaitsProbeOn(`${node.id}`);
   }
 
   result(result: OperationResult, context: ControllerContext): void {
@@ -362,7 +362,7 @@ export class TransitionEngine {
       acknowledge();
     };
     if (pending === undefined && operation.intervalMs > 0 && !knowsOperation(context.writer.working, result)) {
-      context.writer.report([], onCommit);
+      context.writer.writeForView([], onCommit);
       return;
     }
 

@@ -127,7 +127,7 @@ export class TransitionRun {
   }
 
   /** True if a probe of the node has no result yet. */
-  isBusyOn(nodeId: string): boolean {
+  awaitsProbeOn(nodeId: string): boolean {
     for (const { state, synapse } of this.#steps.values()) {
       const { action } = synapse;
       if (state === "confirmed" || state === "failed" || !isProbe(action)) continue;
@@ -170,7 +170,7 @@ export class TransitionRun {
 
   confirm(id: number): void {
     const step = this.#steps.get(id);
-    if (step === undefined || !this.#leave(step)) return;
+    if (step === undefined || !this.#leaveState(step)) return;
     this.#complete(step);
     this.#settlePseudo();
   }
@@ -181,7 +181,7 @@ export class TransitionRun {
    */
   fail(id: number, isNotified = false): void {
     const step = this.#steps.get(id);
-    if (step === undefined || !this.#leave(step)) return;
+    if (step === undefined || !this.#leaveState(step)) return;
     if (step.synapse.action.attributes["CRM_meta_can_fail"] === "true" || (isNotified && this.#isAborted)) {
       this.#complete(step);
       this.#settlePseudo();
@@ -201,7 +201,7 @@ export class TransitionRun {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;
       const isOwed = (priority >= INFINITY || implied.has(step)) && changesNothing(action);
-      if (!isOwed && this.#leave(step)) step.state = "failed";
+      if (!isOwed && this.#leaveState(step)) step.state = "failed";
     }
     this.#isAborted = true;
     for (const step of this.#unnotified.splice(0)) this.#complete(step);
@@ -235,7 +235,7 @@ export class TransitionRun {
     return found;
   }
 
-  #leave(step: Step): boolean {
+  #leaveState(step: Step): boolean {
     if (step.state === "confirmed" || step.state === "failed") return false;
     if (step.state === "started") this.#startedCount -= 1;
     if (step.state === "ready") this.#unready(step, "failed");

@@ -32,7 +32,7 @@ export function writeResult(
       pending === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
     nowEpochSeconds: Math.floor(context.epochMs / 1000),
   });
-  writer.report([...history, ...failure], onCommit);
+  writer.writeForView([...history, ...failure], onCommit);
 
   const text = formatResult(result, node.name, failed);
   const { action, resource } = result.operation;

@@ -69,7 +69,7 @@ export class Harness {
   readonly silent = new Set<number>();
   readonly busy = new Map<number, readonly Operation[]>();
   /** Incarnations of nodes that have started again. */
-  readonly lives = new Map<number, number>();
+  readonly incarnations = new Map<number, number>();
   #viewNumber = 0;
   #callId = 0;
 
@@ -120,7 +120,7 @@ export class Harness {
     this.#viewNumber += 1;
     const { departures = [], ...rest } = more;
     const same = { featureLevel: 1, primaryNumber: 1, seniority: 1 };
-    const members = ids.map((id) => ({ id, incarnation: this.lives.get(id) ?? 1, ...same }));
+    const members = ids.map((id) => ({ id, incarnation: this.incarnations.get(id) ?? 1, ...same }));
     const quorumState: QuorumState = {
       view: { id: { number: this.#viewNumber, proposer: 1 }, members, departures },
       coordinator: 1,
@@ -139,13 +139,13 @@ export class Harness {
   }
 
   /** Plans requested from the planner thread. */
-  get wishes(): readonly PlanRequest[] {
+  get planRequests(): readonly PlanRequest[] {
     return this.effects.filter((effect) => effect.type === "plan");
   }
 
   /** The planner thread answers the last request with this plan. */
   planArrives(...steps: readonly Step[]): void {
-    const { id, cib, nowEpochSeconds } = this.wishes.at(-1) ?? assert.fail("no plan was asked for");
+    const { id, cib, nowEpochSeconds } = this.planRequests.at(-1) ?? assert.fail("no plan was asked for");
     this.plans.unshift(steps);
     this.give({ type: "planned", id, plan: this.#schedule(cib, { nowEpochSeconds, md5Hex: () => "0" }) });
   }

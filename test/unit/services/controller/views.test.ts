@@ -9,10 +9,10 @@ test("a node may not leave while one of its probes is pending", () => {
   const leave: Step = { id: 1, kind: "cluster", operation: "do_shutdown", node: "n2", nodeId: "2" };
   const target = { attributes: { CRM_meta_op_target_rc: "7" } };
   const harness = started([leave, resource(2, "monitor", "a", 2, target), resource(3, "monitor", "a", 3, target)]);
-  const isLetGo = () => harness.events.some((text) => text.includes("is leaving"));
-  assert.equal(isLetGo(), false);
+  const mayLeave = () => harness.events.some((text) => text.includes("is leaving"));
+  assert.equal(mayLeave(), false);
   harness.result(0, 7);
-  assert.equal(isLetGo(), true, "what is looked at elsewhere does not keep it");
+  assert.equal(mayLeave(), true, "what is looked at elsewhere does not keep it");
 });
 
 test("nothing is activated in a view that is not primary", () => {
@@ -85,8 +85,8 @@ test("an operation of an earlier coordinator counts as pending until its result 
 
 test("an operation lost in a view change is planned again and does not count as failed", () => {
   const harness = started([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);
-  const onItsWay = harness.sent.filter(({ to }) => to === 3).map(({ operation }) => operation);
-  harness.busy.set(3, onItsWay);
+  const received = harness.sent.filter(({ to }) => to === 3).map(({ operation }) => operation);
+  harness.busy.set(3, received);
   harness.plans.push([resource(1, "start", "c", 3)], [resource(1, "start", "a", 2)]);
   harness.view([1, 2, 3]);
   assert.deepEqual(harness.operations, ["n2 start a", "n3 start c", "n2 start a"]);
@@ -126,7 +126,7 @@ test("a receipt goes to the incarnation that reported, not to a later one with r
   harness.view([1, 2, 3]);
   harness.result(0, 0, { status: "cancelled" });
   harness.result(1, 0, { status: "cancelled" });
-  harness.lives.set(2, 2);
+  harness.incarnations.set(2, 2);
   harness.holdCommits = false;
   harness.view([1, 2, 3]);
   const noted = harness.effects.flatMap((effect) =>

@@ -37,9 +37,9 @@ function quorumState(
 
 test("a later incarnation that leaves does not account for the previous one", () => {
   const incarnations = new OpenIncarnations(1);
-  incarnations.standing(quorumState({ 1: 1, 2: 1 }));
+  incarnations.setQuorumState(quorumState({ 1: 1, 2: 1 }));
   assert.equal(incarnations.earlier(2, 2), 1);
-  incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
+  incarnations.setQuorumState(quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
   assert.equal(incarnations.earlier(2, 3), 1, "life 1 may still run something");
   incarnations.close(2, 2);
   assert.equal(incarnations.earlier(2, 3), undefined, "it was read as off");
@@ -53,7 +53,7 @@ function reporting(incarnation: number, boot: string) {
 test("a reboot accounts for earlier incarnations; a process restart does not", () => {
   const comesBackOn = (boot: string) => {
     const incarnations = new OpenIncarnations(1);
-    incarnations.standing(quorumState({ 1: 1, 2: 1 }));
+    incarnations.setQuorumState(quorumState({ 1: 1, 2: 1 }));
     incarnations.cib(reporting(1, "machine.boot-1"));
     incarnations.cib(reporting(2, boot));
     return incarnations.earlier(2, 2);
@@ -66,8 +66,8 @@ test("a reboot accounts for earlier incarnations; a process restart does not", (
 
 test("an incarnation that leaves accounts for itself", () => {
   const incarnations = new OpenIncarnations(1);
-  incarnations.standing(quorumState({ 1: 1, 2: 1 }));
-  incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
+  incarnations.setQuorumState(quorumState({ 1: 1, 2: 1 }));
+  incarnations.setQuorumState(quorumState({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
   assert.equal(incarnations.earlier(2, 2), undefined);
 });
 
@@ -84,9 +84,9 @@ test("a later incarnation that leaves before the fence does not make its node cl
   const cib = element("cib", {}, [element("configuration"), element("status", {}, [state])]);
   const gone = quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]);
   const node = { id: 2, name: "n2" };
-  const haunted = nodeStateUpdate(cib, node, gone, undefined, 1);
-  assert.equal(haunted.became, "unclean");
-  const [edit] = haunted.edits;
+  const withUnfenced = nodeStateUpdate(cib, node, gone, undefined, 1);
+  assert.equal(withUnfenced.became, "unclean");
+  const [edit] = withUnfenced.edits;
   assert(edit?.edit === "set");
   assert.equal(edit.attributes[INCARNATION], "1");
   assert.equal(nodeStateUpdate(cib, node, gone, undefined, undefined).became, "down");

@@ -28,7 +28,7 @@ function putState(harness: Harness, id: number, attributes: Record<string, strin
 
 /** The node's own state replaces the recorded one. */
 function join(harness: Harness, id: number, incarnation: number, { coordinator = 1, boot = "a" } = {}) {
-  harness.lives.set(id, incarnation);
+  harness.incarnations.set(id, incarnation);
   harness.view(ALL, { coordinator, established: false });
   putState(harness, id, { [INCARNATION]: `${incarnation}`, [BOOT]: `${incarnation}.machine.${boot}` });
   harness.view(ALL, { coordinator });

@@ -17,7 +17,7 @@ function planning(...underWay: readonly Step[]): Harness {
   const harness = started(underWay);
   harness.plansInBackground = true;
   harness.configurationChanges();
-  assert.equal(harness.wishes.length, 1);
+  assert.equal(harness.planRequests.length, 1);
   return harness;
 }
 
@@ -119,7 +119,7 @@ test("while the cluster is idle, continuous changes are planned in the backgroun
     harness.planArrives();
     harness.nowMs = harness.controller.deadlineMs() ?? assert.fail();
     harness.give({ type: "tick" });
-    assert.equal(harness.wishes.length, plans);
+    assert.equal(harness.planRequests.length, plans);
   }
 });
 

@@ -119,7 +119,7 @@ test("an edit that no longer applies does not take the rest of its batch with it
 test("a report that was not committed does not outlive its view, another edit does", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const receipts: string[] = [];
-  writer.report([join("what an earlier life did")], () => receipts.push("report"));
+  writer.writeForView([join("what an earlier life did")], () => receipts.push("report"));
   const first = writer.flush(0, 0);
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
