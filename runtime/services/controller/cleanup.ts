@@ -1,5 +1,5 @@
-// Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again.
-// transition/probes.ts protects what runs meanwhile.
+// Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again. Until
+// those probes have answered, transition/probes.ts holds back the actions that could disturb a running service.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -23,11 +23,11 @@ export interface Cleanup {
   readonly resource?: string;
   readonly node?: string;
   readonly operation?: string;
-  /** Also forgets the start records. */
+  /** Releases the resource: its nodes also forget their start records of it, without stopping it. */
   readonly release?: true;
 }
 
-/** `respond` is called on commit, or with the refusal. */
+/** Cleans up a resource, or all, on one node or on all. `respond` is called on commit, or with the refusal. */
 export function cleanUp(request: Cleanup, context: ControllerContext, respond: Respond = () => {}): void {
   const { writer, config } = context;
   const nodes = executorNodes(context).filter((node) => request.node === undefined || node.name === request.node);
@@ -60,8 +60,8 @@ interface NodeCleanup {
 }
 
 /**
- * A start record takes the place of a running service's history, so that a probe follows even if probes are disabled or
- * the service was deleted.
+ * Returns the edits for one node, and tells its executor to forget the histories. The history of a running service is
+ * replaced by a start record, which forces a probe even if probes are disabled or the service was deleted.
  */
 function cleanUpNode(
   node: ExecutorNode,
@@ -75,6 +75,7 @@ function cleanUpNode(
   const isWanted = (resource: string) => wanted === undefined || wanted.has(baseId(resource)) || wanted.has(resource);
 
   const running = activeResources(cib, id).filter(isWanted);
+  // An absent node cannot be probed. Without their histories, its services would start a second time.
   const staying = new Set(isAway ? running : []);
   // A release also covers a record whose probe is still to come.
   const unobserved = release && !isAway ? unobservedOn(cib, id).map((resource) => resource.id) : [];

@@ -1,9 +1,9 @@
-// The controller, like Pacemaker's on the DC: keeps the status section current, invokes the scheduler, and runs its
-// transitions.
+// The controller: on the coordinator, it keeps the status section current, invokes the scheduler, and runs the
+// transitions. README.md has its terms and an example.
 //
-// It is level-triggered: after each input it reconciles the status with the view, plans if needed, and starts what it
-// can. It works on its uncommitted status (StatusWriter), so a failover waits for no commit, except with storage
-// fencing (cut-off.ts).
+// It is level-triggered: `step` records an input, and `#advance` then does whatever the new state requires.
+// It works on its uncommitted status (StatusWriter), so a failover waits for no commit, except with storage fencing
+// (fencing/cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCoding } from "../../kernel/event-codes.ts";
@@ -41,7 +41,7 @@ import { withDoubt } from "./maintenance/restarted.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
 import { markWaitingFences, reconcileMembers } from "./members.ts";
 import { formatChangedPath } from "./messages.ts";
-import type { MemberReport } from "./planning/background-plan.ts";
+import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { recordStoppedNodes } from "./remote/absence.ts";
@@ -76,6 +76,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #configuration: Configuration;
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
+  /** Counts the times that this node has become the coordinator. It keeps the ids of changes unique. */
   #term = 0;
   readonly #planning: Planning;
   /** When this incarnation installed its first view. */
@@ -88,6 +89,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   readonly #rejoinGrace: RejoinGrace;
+  /** The wall clock minus the monotonic clock. */
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -130,12 +132,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer?.working;
   }
 
-  /** CIB changes must wait, or the plan that is being computed might never be current. */
+  /** Whether CIB changes must wait, so that they do not make one background plan after another stale. */
   get holdsChanges(): boolean {
     return this.#planning.holdsChanges;
   }
 
-  /** Many results are outstanding. */
+  /** Whether so many results are outstanding that the status is written in batches. */
   get expectsManyResults(): boolean {
     return this.#engine.pendingOperations.size >= MANY_RESULTS;
   }
@@ -145,6 +147,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer !== undefined && isLeaving(nodeState(this.#writer.working, `${id}`));
   }
 
+  /** The operations that were dispatched and have no result yet. */
   get awaited(): readonly Operation[] {
     return this.#engine.pendingOperations.all.map(({ operation }) => operation);
   }
@@ -239,7 +242,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return propertiesIn(this.#configuration);
   }
 
-  /** Plans wait for only two commits, both for storage fencing: a cut-off mark, and the boot of a returned node. */
+  /**
+   * Whether planning must wait for a commit. It does so only for the two records of storage fencing: that a node was
+   * cut off, and the new boot of a node that has returned.
+   */
   get #awaitsStorageRecord(): boolean {
     if (this.#writer === undefined || this.#quorumState?.primary !== true) return false;
     const { working } = this.#writer;
@@ -293,7 +299,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return context;
   }
 
-  #onReport(report: MemberReport, context: ControllerContext): void {
+  #onReport(report: Report, context: ControllerContext): void {
     if (report.type === "operation-result")
       this.#engine.result(withDoubt(report.result, context), {
         ...context,
@@ -323,11 +329,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#recovery?.run((log) => log.setQuorumState(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
+
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established) this.#stepDown();
       return;
     }
     if (!quorumState.established) return;
+
     const sameView = before?.view.id.number === quorumState.view.id.number && before.established;
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
@@ -357,6 +365,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const moment = momentAt(this.#nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes);
     this.#configuration = configurationAt(cib, moment);
     if (this.#configuration !== before) {
+      // The XML is the same, so a date rule has changed its result.
       const isByRule = this.#configuration.element === before.element;
       if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
       if (isByRule) this.#loops?.run((loops) => loops.restart());
@@ -368,10 +377,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const previous = this.#cib;
     this.#cib = cib;
     this.#incarnations.cib(cib);
+
+    // While another node coordinates a primary view, its record about this node is the one that counts.
     const { self } = this.#config;
     const follows = this.#quorumState?.established === true && this.#quorumState.primary && this.#writer === undefined;
     const own = follows ? this.#quorumState?.view.members.find(({ id }) => id === self) : undefined;
     if (own !== undefined) this.#incarnations.followOwn(cib, own.incarnation);
+
+    // On the coordinator, a change by anybody else calls for a new plan.
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
 
@@ -389,7 +402,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- fencing and requests ---
 
-  /** Also handled during view formation: a fenced incarnation stays fenced. */
+  /**
+   * Takes the outcome of a fence. It is remembered even while a view forms; the status is written only by a
+   * coordinator.
+   */
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     this.#fences.ended(record, ok, incarnation);
     this.#withContext((context) => {

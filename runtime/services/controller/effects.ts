@@ -1,4 +1,4 @@
-// Configuration, effects and per-step context of the controller.
+// The types that all parts of the controller share: its configuration, its effects, and the context of one step.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -32,7 +32,7 @@ import type { StatusWriter } from "./status/status-writer.ts";
 
 export type Scheduler = (cib: Element, options: ScheduleOptions) => Schedule & Plan;
 
-/** From this node's file. `votes` and `mode` count until the log has a roster and rules. */
+/** The quorum settings of this node's file. `votes` and `mode` apply until the CIB has a roster and quorum rules. */
 export interface WantedVoters {
   readonly votes: ReadonlyMap<NodeId, number>;
   /** The minimum expected votes, configured or committed. */
@@ -46,15 +46,19 @@ export interface ControllerConfig {
   readonly self: NodeId;
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;
-  /** Without it, no fence waits for the quorum. */
+  /** Tells which members the quorum needs. Without it, no fence waits for the quorum. */
   readonly votes?: VoteSources;
   readonly detectionTimeoutMs?: number;
   readonly schedule: Scheduler;
+  /** Whether this CIB is to be planned on the scheduler's thread. */
   readonly plansInBackground?: ((cib: Element) => boolean) | undefined;
+  /** Whether the target of a move must first be asked to wake its agents (planning/move-targets.ts). */
   readonly hasIdleAgents?: boolean | undefined;
+  /** The stored configuration with its history of changes. */
   readonly storedLog?: () => LogSnapshot;
   readonly md5Hex: (text: string) => string;
   readonly digest: OperationDigest;
+  /** Identifies this process in the keys of its operations and the ids of its changes. */
   readonly runId: string;
   readonly timeZoneOffsetMinutes: ZoneOffset;
 }
@@ -74,34 +78,39 @@ export type ControllerEffect =
   | WakeAgents
   | DisturbingPlan;
 
+/** What the parts of the controller read and call during one step. It exists only on the coordinator. */
 export interface ControllerContext {
   readonly config: ControllerConfig;
   readonly writer: StatusWriter;
   readonly nowMs: number;
   readonly epochMs: number;
+  /** The view is primary, so the configuration may be changed. */
   readonly primary: boolean;
   /** Resources may start: the view is primary, or in the unfenced mode. */
   readonly runsServices: boolean;
   /** Another partition may be about to take over the remote nodes. */
   readonly awaitsTakeover: boolean;
   emit(effect: ControllerEffect): void;
+  /** Logs an event. */
   report(event: UntimedEvent): void;
-  /** For an event whose code contains the name of an operation, which the configuration chooses. */
+  /** Logs an event whose code contains the name of an operation, which the configuration chooses. */
   reportOperation(event: Omit<ClusterEvent, "epochMs" | "kind">): void;
   /**
-   * Undefined unless the node is a member that may run resources, or a connected remote node: then it is the epoch of
-   * its owner.
+   * The incarnation that runs operations on a node: that of a member which may run resources, or the epoch of a
+   * connected remote node's owner. Undefined for any other node.
    */
   incarnationOf(id: NodeKey): Incarnation | undefined;
+  /** The stage of a member that has restarted without a clean stop (fencing/admission.ts). */
   restartOf(id: NodeId): Restart | undefined;
   isBackAfterFence(id: NodeId): boolean;
-  /** Whether the fence of a member has to wait. Brings the marks of all members up to date. */
+  /** Whether the fence of a member has to wait. Also updates `systole-fence-waits` of all members. */
   defersFence(id: NodeId): boolean;
   isFencingRemote(name: string): boolean;
   /** A member is about to attach to the remote node. Returns its detection time. */
   onAttempt(name: string): number;
-  /** To the node's executor. That of a remote node runs on its owner. */
+  /** Sends an order to a node's executor. The executor of a remote node runs on its owner. */
   send(to: NodeKey, order: ExecutorOrder): void;
+  /** Requests a new plan. `reason` completes "because …" in the log. */
   replan(reason: string): void;
   /** A result has been written. `before`: the CIB without it. */
   onResult(result: OperationResult, isFault: boolean, before: Element): void;

@@ -16,13 +16,13 @@ export type ControllerInput =
   | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** The result has arrived, but waits for the commit of attributes. */
+  /** An operation has ended, but its result is withheld until the attributes that it has set are committed. */
   | { readonly type: "result-held"; readonly result: OperationResult }
   /** A member's report for the operation sync of a new view. */
   | (ServiceMessage & { readonly type: "operations-under-way" } & { readonly node: NodeId })
-  /** `from` is the member that has sent it. */
+  /** A report about a remote node, from the member `from`. */
   | (RemoteReport & { readonly from: NodeId })
-  /** `life`: the last incarnation that the fence ended, as far as the fencer knows. */
+  /** A fence has ended. `life`: the last incarnation that the fence ended, as far as the fencer knows. */
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean; readonly life?: Incarnation }
   /** The lost target has returned, and was not fenced. */
   | { readonly type: "fence-dropped"; readonly target: string }

@@ -18,6 +18,7 @@ import { type ConfiguredNode, INCARNATION, nodeStateUpdate } from "./status/node
 import { abandonedLockEdits } from "./status/shutdown-locks.ts";
 import { reconcileVoters } from "./voters.ts";
 
+/** The parts of the controller's state from which the node states follow. */
 interface Membership {
   readonly quorumState: QuorumState;
   readonly committed: Element;
@@ -27,6 +28,7 @@ interface Membership {
   readonly admission: Admission;
 }
 
+/** Updates the cluster's records of its nodes, then each <node_state>. Only a primary view writes the configuration. */
 export function reconcileMembers(membership: Membership, context: ControllerContext): void {
   const { quorumState, committed, fences, incarnations, fencingEnabled, admission } = membership;
 
@@ -52,6 +54,7 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
     const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
     const unfenced = admission.unfenced(node.id, member?.incarnation ?? Number(recorded ?? 0));
+    // A cut-off member that will read its mark and exit counts as fenced already.
     const isEnding = context.primary && unfenced !== undefined && endsByItself(context.writer.working, member);
     const fenced = isEnding ? member?.incarnation : fences.lastOff(node.id);
     const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
@@ -69,6 +72,7 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
       context.onLoss(node, before);
   }
 
+  /** Sets or removes `systole-fence-waits`, by which the scheduler blocks a resource instead of planning a fence. */
   markWaitingFences(admission, context);
   if (context.primary) for (const node of nodes) recordOpenIncarnation(node, incarnations, context);
 }
@@ -81,11 +85,13 @@ export function markWaitingFences(admission: Admission, context: ControllerConte
   context.replan("a fence has begun or ceased to wait");
 }
 
+/** Writes `systole-open`, and logs a restart. The open incarnation advances only once that restart is settled. */
 function recordOpenIncarnation(node: ConfiguredNode, incarnations: OpenIncarnations, context: ControllerContext): void {
   const { writer } = context;
   const restart = context.restartOf(node.id);
   const admitted = context.incarnationOf(node.id);
   const isSettled = restart === undefined || restart.stage === "settled";
+  // A node that joins overwrites its state, so the record is missing exactly once after each join.
   const isNew = nodeState(writer.working, `${node.id}`)?.attributes[OPEN_INCARNATION] === undefined;
 
   const edits = incarnations.recordEdits(writer.working, node.id, isSettled ? admitted : undefined);

@@ -23,7 +23,7 @@ const VERBS: Readonly<Record<string, { readonly begun: string; readonly done: st
   reload: { begun: "reloads its parameters", done: "has reloaded its parameters" },
 };
 
-/** Undefined for probes, monitors and notifications, which are not logged. */
+/** The log line for an action that begins. Undefined for probes, monitors and notifications, which are not logged. */
 export function formatAction(action: GraphAction): string | undefined {
   const verb = VERBS[action.operation]?.begun;
   if (verb === undefined || action.primitive === undefined) return undefined;
@@ -31,7 +31,7 @@ export function formatAction(action: GraphAction): string | undefined {
   return `${action.primitive.id} ${verb} on ${action.node ?? "?"}${because}`;
 }
 
-/** Undefined if the result is not worth logging. */
+/** The log line for a result. Undefined if the result is not worth logging. */
 export function formatResult(result: OperationResult, node: string, failed: boolean): string | undefined {
   const { operation } = result;
   const subject = operation.resource.id;
@@ -84,7 +84,7 @@ export function formatChangedPath([section, part, detail]: CibPath, nodeNameOf: 
   return detail?.name === "lrm" ? `the operation history of ${node}` : `the state of ${node}`;
 }
 
-/** `unknown`: those of `running` that no probe could read. */
+/** The log line for a node that may leave. `unknown`: the services in `running` whose state no probe could read. */
 export function formatLeaving(name: string, running: readonly string[], unknown: readonly string[] = []): string {
   return `${name} is leaving; ${formatKept(running, unknown)}`;
 }

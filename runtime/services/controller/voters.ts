@@ -1,10 +1,15 @@
-// Moves the voters towards the roster, and the quorum rules towards their request, one committed step at a time.
+// Changes the voters until they match the roster, and the quorum rules until they match the requested ones. Each step
+// is committed before the next begins.
 //
-// A partition can leave a step on some disks only, so no two sides may have quorum by neighbouring states:
+// A partition can interrupt a step, so that some nodes have the old state and others the new one. The steps are
+// therefore so small that two sides cannot both have quorum, one by each state:
 // - The list changes by one vote, like Raft's single-server changes, and the coordinator keeps its majority.
-// - Between two modes lies `changing`, in which no half has quorum. Voters change there too if a half could win a tie.
-// - An arbiter loses its vote before any step, and gets it after the last (services/arbiter).
-// - Between two votes and three, the mode `fence` has a joint state: it needs a majority, and cannot outvote the pair.
+// - A change of the mode passes through `changing`, in which exactly half of the votes is never a quorum. If the mode
+//   lets a half win a tie, the voters change in that state too.
+// - An arbiter loses its vote before the first step, and gets it back after the last (services/arbiter).
+// - In the mode `fence`, a change between two votes and three passes through a joint state. In it, a side needs a
+//   majority, and cannot outvote the pair of nodes that may still count by the two-node rule.
+//
 // docs/internals/roster.md has the argument.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -34,7 +39,7 @@ const ENTRY = /^([1-9]\d{0,9}):(\d{1,5})$/;
 
 export type Votes = ReadonlyMap<NodeId, number>;
 
-/** Undefined if malformed. */
+/** Parses the value of `systole-voters`. Undefined if it is malformed. */
 export function parseVoters(text: string): Votes | undefined {
   const votes = new Map<NodeId, number>();
   for (const entry of text.trim().split(/\s+/)) {
@@ -45,7 +50,7 @@ export function parseVoters(text: string): Votes | undefined {
   return votes;
 }
 
-/** Omits nodes without a vote. */
+/** The value of `systole-voters`. It omits nodes without a vote. */
 export function formatVoters(votes: Votes): string {
   const entries = [...votes].filter(([, count]) => count > 0).sort(([a], [b]) => a - b);
   return entries.map(([id, count]) => `${id}:${count}`).join(" ");
@@ -103,11 +108,12 @@ export function arbiterEdit(cib: Element, register: string | undefined): CibEdit
   return present === undefined ? undefined : { edit: "delete", path: present.path };
 }
 
-/** Undefined if the CIB has no valid list; the configuration files count then. */
+/** The votes by the CIB. Undefined if it has no valid list; the configuration files count then. */
 export function committedVoters(cib: Element): Votes | undefined {
   return votingOf(cib)?.votes;
 }
 
+/** The number of single votes by which two lists differ. */
 export function votesBetween(one: Votes, other: Votes): number {
   let between = 0;
   for (const id of new Set([...one.keys(), ...other.keys()])) {
@@ -141,7 +147,7 @@ export function totalVotes(votes: Votes, ids: Iterable<NodeId> = votes.keys()): 
   return [...ids].reduce((sum, id) => sum + (votes.get(id) ?? 0), 0);
 }
 
-/** The arbiter's vote does not count. */
+/** Whether these nodes have more than half of the votes, and of the expected votes. An arbiter does not count. */
 export function hasMajority(votes: Votes, ids: readonly NodeId[], expectedVotes = 0): boolean {
   return totalVotes(votes, ids) * 2 > Math.max(totalVotes(votes), expectedVotes);
 }
@@ -169,11 +175,13 @@ export function nextStep(cib: Element, file: WantedVoters, present: readonly Nod
   const next = nextVoters(committed, wanted, present, file.expectedVotes(cib));
   const step = stepTowards(committed, next, pair, mode === "fence");
 
-  // A half that wins a tie need not overlap a majority of one vote less.
+  // With voters n1 to n4, n1 and n2 can win a tie. Once n1 is removed, n3 and n4 are a majority. So that both sides
+  // cannot act, a mode that breaks ties is suspended first.
   const hasOneVote = [committed, step.votes].some((votes) => votes !== undefined && totalVotes(votes) === 1);
   if (rules !== undefined && step.votes !== undefined && (mode === "lowest-id" || (mode === "fence" && hasOneVote))) {
     if (hasMajority(committed, present)) return { edits: [rulesEdit({ ...rules, mode: "changing" })] };
-    // The winner of a tie needs its mode. It takes only the vote of a removed node, which joins no half again.
+    // These members have only won a tie, and would lose their quorum in `changing`. So they keep the mode, and take
+    // away only the vote of a removed node, which can join no side again.
     if ([...wanted.keys()].some((id) => step.votes?.get(id) !== committed.get(id))) return undefined;
   }
 
@@ -181,12 +189,16 @@ export function nextStep(cib: Element, file: WantedVoters, present: readonly Nod
   if (step.votes !== undefined) edits.push(votersEdit(step.votes));
   if (edits.length > 0) return { edits, votes: step.votes };
 
+  // No step of the voters is possible or left, so the rules may change.
   const request = quorumRequestOf(cib)?.wanted;
   const changed = rules && request && nextRules(rules, request, committed, present);
   return changed && { edits: [rulesEdit(changed)] };
 }
 
-/** Only a majority changes the rules, so that every half has a member which is at most one step behind. */
+/**
+ * The next quorum rules on the way to `wanted`. Only a majority changes the rules, so that every half has a member
+ * which is at most one step behind.
+ */
 function nextRules(rules: QuorumRules, wanted: QuorumRules, votes: Votes, present: readonly NodeId[]) {
   const { expectedVotes = totalVotes(votes), acceptLoss } = wanted;
   if (!acceptLoss && !hasMajority(votes, present)) return undefined;
@@ -222,20 +234,26 @@ export function reconcileVoters(
   context.report({ kind: "view", code: "voters", text, severity: "info" });
 }
 
-/** The next list, if it may follow at once, and the pair to commit with it. */
+/**
+ * Inserts the joint state into a change of the voters. Returns the next list, if it may follow at once, and the value
+ * of `systole-pair` to commit with it. `twoNode`: the mode is `fence`.
+ */
 export function stepTowards(
   committed: Votes,
   next: Votes | undefined,
   pair: string | undefined,
   twoNode: boolean,
 ): { readonly votes: Votes | undefined; readonly pair: string | undefined } {
+  // The pair of the present list and of the next one, if that list has exactly two votes.
   const [leaves, reaches] = [committed, next].map((votes) => {
     const ids = [...(votes ?? [])].flatMap(([id, count]) => Array.from({ length: count }, () => id));
     return twoNode && ids.length === 2 ? ids.sort((a, b) => a - b).join(" ") : undefined;
   });
 
+  // From three votes to two: first name the pair, then take the vote away.
   if (reaches !== undefined && totalVotes(committed) > 2)
     return pair === reaches ? { votes: next, pair: undefined } : { votes: undefined, pair: reaches };
+  // End a joint state before any further step. From two votes to three, the pair is committed with the new vote.
   if (pair !== undefined || next === undefined) return { votes: undefined, pair: undefined };
   return { votes: next, pair: leaves };
 }

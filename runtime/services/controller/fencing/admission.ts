@@ -1,8 +1,11 @@
-// Decides which members may run resources, and whose fence has to wait. See docs/internals/node-states.md.
+// Decides which members are admitted, that is, may run resources, and whose fence has to wait. ../node-states.md has
+// the stages of a restart, and an example.
 //
-// A member that has restarted is admitted and probed, unless it has a fault that only a fence cures. The fences of
-// members go one at a time, never cost the quorum, and wait for the end of maintenance. A restarted member whose fence
-// waits is admitted meanwhile.
+// A member that has restarted without a clean stop is admitted and probed instead of fenced. The exception is a member
+// with a fault (`RestartFault`): a reason why probes cannot tell what its earlier incarnation has left.
+//
+// Members that still answer are fenced one at a time, never at the cost of the quorum, and not during maintenance. A
+// restarted member whose fence waits is admitted meanwhile.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, ViewMember } from "../../../kernel/membership/view.ts";
@@ -48,14 +51,14 @@ function isFailedStop(history: Element): boolean {
 export class Admission {
   readonly #deps: AdmissionDeps;
   #needed: { readonly inputs: readonly unknown[]; readonly ids: readonly NodeId[] } | undefined;
-  /** By member, which may have the histories of a thousand connections. */
+  /** By member: finds its failed stops incrementally, because it may have the histories of a thousand connections. */
   readonly #failedStops = new Map<NodeId, ReturnType<typeof incrementalFilter>>();
 
   constructor(deps: AdmissionDeps) {
     this.#deps = deps;
   }
 
-  /** Undefined unless the node is a member that may run resources. */
+  /** The incarnation of a member that may run resources. Undefined for any other node. */
   incarnationOf(id: NodeId): Incarnation | undefined {
     const member = this.#member(id);
     if (member === undefined || this.#isOff(member)) return undefined;
@@ -72,7 +75,9 @@ export class Admission {
     return (isAdmitted ? undefined : earlier) ?? cutOffBefore(cib(), id, incarnation);
   }
 
-  /** Undefined unless the node is a member with an earlier incarnation that has neither stopped nor been fenced. */
+  /**
+   * The stage of a member whose earlier incarnation has neither stopped nor been fenced. Undefined for any other node.
+   */
   restartOf(id: NodeId): Restart | undefined {
     const { properties, incarnations, fences, cib, config } = this.#deps;
     const member = this.#member(id);
@@ -84,7 +89,8 @@ export class Admission {
     if (fences.isFencing(id)) return { stage: "fencing", earlier, fault };
     if (fault === undefined) return { stage: unobservedOn(cib(), `${id}`).length > 0 ? "probing" : "settled", earlier };
 
-    // Only the node can tell that it has lost its key, and without its records it would register again.
+    // Storage fencing may have removed the node's key without leaving a mark. Only the node's own records could show
+    // that. If it were admitted without them, it would register its key again.
     const mayBeCutOff = fault === "no-records" && unfencingTasks(cib(), nodeName(config, id)).length > 0;
     if (mayBeCutOff) return { stage: "fencing", earlier, fault };
 
@@ -93,19 +99,19 @@ export class Admission {
     return { stage: this.obstacleTo(id) === undefined ? "fencing" : "waiting", earlier, fault };
   }
 
-  /** This coordinator has seen the member fenced or confirmed off, and no later restart is unaccounted for. */
+  /** Whether this controller has seen the member fenced or confirmed off, and no later restart is unaccounted for. */
   isBackAfterFence(id: NodeId): boolean {
     const { properties, fences } = this.#deps;
     return properties().fencingEnabled && fences.lastOff(id) !== undefined && this.restartOf(id) === undefined;
   }
 
-  /** Undefined if a fence of the node could begin now. */
+  /** Why a fence of the member has to wait. Undefined if it could begin now. */
   obstacleTo(id: NodeId): FenceObstacle | undefined {
     const member = this.#member(id);
     return member && this.#obstacles()(member);
   }
 
-  /** Marks the members whose fence waits. */
+  /** Sets `systole-fence-waits` on the members whose fence is due but has to wait, and removes it from the others. */
   waitEdits(): CibEdit[] {
     const cib = this.#deps.cib();
     const obstacleTo = this.#obstacles();
@@ -146,19 +152,24 @@ export class Admission {
     return state?.attributes["in_ccm"] === "true" && asksToStop(state);
   }
 
+  /** Why probes cannot replace the fence of a restarted member, if they cannot. */
   #faultOf(member: ViewMember): RestartFault | undefined {
     const { incarnations, fences, cib, epochMs } = this.#deps;
     const earlier = incarnations.earlier(member.id, member.incarnation);
     if (earlier === undefined) return undefined;
 
-    // A clean stop accounts for all that its probes have found.
+    // A member that is shutting down stops all that its probes have found, so it needs no fence unless they left a
+    // doubt.
     const state = nodeState(cib(), `${member.id}`);
     if (this.#isStopping(member) && !hasDoubts(state, earlier)) return undefined;
 
-    // Its probes wait for its unfencing.
+    // Probes wait for the node's unfencing. If that has failed, they will give no answer.
     return restartFaultOf(state, earlier, epochMs()) ?? (fences.hasFailedUnfencing(member.id) ? "probe" : undefined);
   }
 
+  /**
+   * Returns a function that tells why a member's fence has to wait: for the quorum, for maintenance, or for its turn.
+   */
   #obstacles(): (member: ViewMember) => FenceObstacle | undefined {
     const { quorumState, properties, fences, config, cib, configuration } = this.#deps;
     if (quorumState()?.quorate !== true || !properties().fencingEnabled) return () => undefined;
@@ -170,6 +181,7 @@ export class Admission {
       return isHeldByMaintenance(cib(), configuration(), `${id}`) ? "maintenance" : undefined;
     };
     const due = alive.filter((member) => this.#faultOf(member) !== undefined && holdOn(member) === undefined);
+    // One fence at a time: the one under way, or else one that is due. The coordinator goes last.
     const first = alive.find(({ id }) => fences.isFencing(id)) ?? due.find(({ id }) => id !== config.self) ?? due[0];
 
     return (member) => {
@@ -178,7 +190,7 @@ export class Admission {
     };
   }
 
-  /** Cached, because it is read after every step. */
+  /** The members without which the others would lose their quorum. Cached, because it is read after every step. */
   #neededAmong(staying: readonly NodeId[]): readonly NodeId[] {
     const { config, cib, properties } = this.#deps;
     const quorumState = this.#deps.quorumState();

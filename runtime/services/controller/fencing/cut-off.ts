@@ -1,9 +1,10 @@
 // Tracks nodes that were cut off from their storage and have not rebooted since.
 //
 // Storage fencing leaves the machine running, perhaps with unwritten data that would overwrite newer data after
-// unfencing. So such a node runs no services until it has rebooted, and ends if it returns earlier. The mark is in
-// the configuration, to survive a cluster restart: INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is
-// unknown.
+// unfencing. So such a node runs no services until it has rebooted, and its process exits if it rejoins before that.
+//
+// The "mark" `systole-cut-off` records this. It is in the configuration, to survive a cluster restart. Its value is
+// INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is unknown.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../../../kernel/membership/view.ts";
@@ -37,7 +38,7 @@ export function isCutOffOnBoot(cib: Element, id: NodeId, incarnation: Incarnatio
   return cutOffBefore(cib, id, incarnation) !== undefined && cutOffMarks(cib).get(`${id}`)?.boot === boot;
 }
 
-/** Such a member stays down without a further fence: it reads its mark (fence-reaction.ts). */
+/** Whether a member will read its own mark and exit (fence-reaction.ts). It then needs no further fence. */
 export function endsByItself(cib: Element, member: ViewMember | undefined): boolean {
   if (member === undefined || member.featureLevel < FEATURES.ownCutOff) return false;
   return isCutOffOnBoot(cib, member.id, member.incarnation, statusBoot(cib, `${member.id}`));
@@ -51,7 +52,7 @@ export function markEdits(
   device: string | undefined,
   moment = lastWritten(cib),
 ): readonly CibEdit[] {
-  // A self-fencing node may have stopped its resources instead of being reset.
+  // The watchdog leaves the mark as it is, because the node may have stopped its resources instead of being reset.
   const isByWatchdog = readDevices(cib, moment).some((one) => one.id === device && one.type === WATCHDOG);
   if (isByWatchdog) return [];
   if (!areStorageDevices(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
@@ -61,7 +62,10 @@ export function markEdits(
   return nodeRecordEdits(cib, `${id}`, CUT_OFF, formatBootMark({ incarnation, boot }));
 }
 
-/** Recovery must wait for a mark to commit, or the next coordinator would let that node unfence itself. */
+/**
+ * Whether a mark is not committed yet. Recovery waits for that commit, or the next coordinator would let the node
+ * unfence itself.
+ */
 export function hasUncommittedMark(committed: Element, working: Element): boolean {
   const known = cutOffMarks(committed);
   const isKnown = (id: string, { incarnation, boot }: BootMark) =>
@@ -86,8 +90,9 @@ function hasCuttingDevice(cib: Element, moment: Moment): boolean {
 }
 
 /**
- * Records each member's boot, so that a node fenced at cluster start needs only one reboot. A stale record would fake a
- * reboot, so records that cannot be maintained are removed.
+ * Records each member's boot in the configuration, so that a node that is cut off at the start of the cluster gets a
+ * mark with its boot, and needs only one reboot. An outdated record would look like a reboot later, so it is removed if
+ * the member's boot is unknown, or if no device cuts nodes off.
  */
 export function lastBootEdits(
   cib: Element,

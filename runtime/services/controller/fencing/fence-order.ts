@@ -25,7 +25,10 @@ export function fenceActionOf(action: GraphAction): FenceAction {
   return meta === "off" || meta === "on" ? meta : "reboot";
 }
 
-/** After a reboot, a node of another era that is cut off would act again, and fence this side in turn. */
+/**
+ * The planned action, but "off" instead of "reboot" for a node that has missed the present era. If it came back without
+ * reaching this side, it would act in its own era, and fence this side in turn.
+ */
 function safeActionOf(action: GraphAction, cib: Element): FenceAction {
   const planned = fenceActionOf(action);
   return planned === "reboot" && rosterOf(cib)?.missedEra?.includes(Number(action.nodeId)) ? "off" : planned;

@@ -6,7 +6,7 @@ import type { FenceAction } from "../../fencer/fencer.ts";
 import type { TransitionGraph } from "../../transition.ts";
 
 export const FENCE_RETRY_FIRST_MS = 1000;
-/** Fencing is never given up, because the node's resources cannot be recovered without it. */
+/** The longest pause. Fencing is never given up, because the node's resources cannot be recovered without it. */
 export const FENCE_RETRY_MAX_MS = 30_000;
 
 interface BackoffState {
@@ -29,8 +29,8 @@ export class FenceRetries {
   }
 
   /**
-   * A leaving coordinator waits for every fence, except failed ones: they may fail forever, and the next coordinator
-   * retries them.
+   * Returns the graph in which no shutdown waits for a fence that has failed before. Such a fence may fail forever, and
+   * the next coordinator retries it.
    */
   unblockShutdowns(graph: TransitionGraph): TransitionGraph {
     if (!this.hasFailures) return graph;
@@ -50,7 +50,7 @@ export class FenceRetries {
     return this.#pending.has(target);
   }
 
-  /** Returns false if the same fence is already pending. */
+  /** Marks a fence as pending. Returns false if the same fence is pending already. */
   request(target: string, action: FenceAction): boolean {
     if (this.#pending.get(target) === action) return false;
     this.#pending.set(target, action);
@@ -66,7 +66,7 @@ export class FenceRetries {
     this.#pending.delete(target);
   }
 
-  /** A failure during the backoff does not extend it. */
+  /** Begins the next pause. A failure during a pause does not extend it. */
   failed(target: string, nowMs: number): void {
     this.#pending.delete(target);
     if (this.isPaused(target, nowMs)) return;
@@ -88,7 +88,10 @@ export class FenceRetries {
     this.#backoffs.clear();
   }
 
-  /** Outcomes may be lost during view formation, so everything is requested again. The fencer merges duplicates. */
+  /**
+   * Forgets all fences, so that they are requested again: outcomes may be lost while a view forms. The fencer merges
+   * duplicates.
+   */
   clear(): void {
     this.#pending.clear();
     this.#backoffs.clear();

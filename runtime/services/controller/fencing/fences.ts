@@ -1,7 +1,8 @@
-// The controller's fencing state: target incarnations, fenced incarnations, and operator requests.
+// What the controller knows of fences: which incarnation each pending fence is aimed at, which incarnations are off,
+// and which operators wait for an outcome. The fencer (services/fencer) performs the fences.
 //
-// A fence ends the incarnations known when it was requested or when the target was last powered off. It says nothing
-// about a later one.
+// A fence ends the incarnations that were known when it was requested, or when its target was last powered off. It says
+// nothing about a later incarnation.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -30,7 +31,7 @@ import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { hasUncommittedMark, markEdits, outdatedMarks } from "./cut-off.ts";
 import type { OpenIncarnations } from "./incarnations.ts";
 
-/** For a fence requested before the first plan. */
+/** The timeout of a fence that is requested before the first plan. */
 export const DEFAULT_STONITH_TIMEOUT_MS = 60_000;
 export const MAX_WAITING_REQUESTS = 256;
 
@@ -44,7 +45,7 @@ export class Fences {
   readonly #emit: (effect: ControllerEffect) => void;
   /** The last incarnation of each node that was confirmed off here. */
   readonly #off = new Map<NodeId, Incarnation>();
-  /** The target of each pending fence, by node name. */
+  /** The target of each pending fence, by node name. `isOff` is false for an unfencing. */
   readonly #targets = new Map<string, NodeIncarnation & { readonly isOff: boolean }>();
   /** The targets of pending fences that are no members. */
   readonly #remoteTargets = new Set<string>();
@@ -56,6 +57,7 @@ export class Fences {
   readonly #witnessed = new Map<NodeId, Incarnation>();
   /** The members whose last unfencing in this view has failed. */
   readonly #failedUnfencings = new Set<NodeId>();
+  /** The operators' requests that wait for the outcome of a fence. */
   readonly #waiting: { readonly target: string; readonly respond: Respond }[] = [];
   #isPrimary = false;
 
@@ -134,7 +136,8 @@ export class Fences {
     const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target)?.incarnation ?? 0);
     this.#targets.delete(record.target);
     this.#remoteTargets.delete(record.target);
-    // If its fence fails too, the device may be at fault, so the node may try to register again.
+    // A failed unfencing gets a restarted node fenced (admission.ts). Any other outcome clears it. If that fence fails
+    // too, the device may be at fault, so the node may try to unfence itself again.
     const hasUnfencingFailed = !ok && record.action === "on" && this.#isPrimary;
     if (node !== undefined && hasUnfencingFailed) this.#failedUnfencings.add(node.id);
     else if (node !== undefined) this.#failedUnfencings.delete(node.id);
@@ -150,8 +153,8 @@ export class Fences {
   }
 
   /**
-   * A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have
-   * been a cut-off.
+   * Writes the cut-off mark for a fence that an earlier coordinator has not recorded. The device of that fence is
+   * unknown, so a node with storage fencing is assumed to have been cut off.
    */
   inherit(node: ConfiguredNode, incarnation: Incarnation, context: ControllerContext): void {
     if ((this.#witnessed.get(node.id) ?? -1) >= incarnation) return;
@@ -173,7 +176,7 @@ export class Fences {
         // A reboot or a confirmation may have removed the mark meanwhile.
         if (!hasUncommittedMark(writer.lastCommitted, writer.working)) return false;
 
-        // Without quorum, the mark waits here, so that it does not hold up the status.
+        // Without quorum, the mark goes back to `#unmarked`, so that it does not hold up the other edits.
         if (!this.#isPrimary && !this.#unmarked.has(id)) this.#unmarked.set(id, fence);
         return this.#isPrimary;
       });
@@ -218,22 +221,25 @@ export class Fences {
     const node = nodeNamed(this.#config, target);
     const { host, bundle = host } = remoteNodes(context.writer.working).get(target) ?? {};
     if (host !== undefined) {
-      // A device that does not know the guest may read it as off.
+      // A device that does not know the guest may report it as off.
       const reason = `Nothing was fenced: ${target} runs in ${host}, which no fence device controls. Run "systole resource stop ${bundle}", or fence the node that runs it.`;
       respond({ outcome: "refused", code: "fence-failed", reason });
       return;
     }
+
     const twin = node && caseTwinOf(this.#config.nodes, node);
     if (twin !== undefined && configuredNode(context.writer.lastCommitted, `${node?.id}`) === undefined) {
       const reason = `Fence devices cannot tell ${target} from ${twin.name}, so nothing was fenced. Run "systole member remove ${target}".`;
       respond({ outcome: "refused", code: "no-such-node", reason });
       return;
     }
+
     if (this.#waiting.length >= MAX_WAITING_REQUESTS) {
       const reason = `${MAX_WAITING_REQUESTS} fence requests are already pending. Try again later.`;
       respond({ outcome: "refused", code: "busy", reason });
       return;
     }
+
     this.#waiting.push({ target, respond });
     const { timeoutMs } = this;
     const why = `${who} asked for it`;
@@ -263,7 +269,7 @@ export class Fences {
     return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: cause.text, cause };
   }
 
-  /** On stepping down: the next coordinator does not know these requests. */
+  /** Refuses the waiting requests when this node steps down, because the next coordinator does not know them. */
   giveUpRequests(): void {
     // The next coordinator would not learn the outcome of these fences either, and may connect their nodes meanwhile.
     const why = "another node has become the coordinator, and decides whether to fence it";
@@ -286,7 +292,7 @@ export class Fences {
   }
 }
 
-/** A node whose connection was deleted may still run resources. */
+/** Whether this is a remote node. One whose connection was deleted counts too, because it may still run resources. */
 function isRemote(cib: Element, name: string): boolean {
   return remoteNodes(cib).has(name) || remoteState(cib, name) !== undefined;
 }

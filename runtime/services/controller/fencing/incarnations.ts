@@ -1,9 +1,11 @@
-// Tracks the incarnation of each node that may have left resources running.
+// Tracks each node's "open" incarnation: the earliest one that may have left resources running.
 //
 // Services outlive a crashed Systole process. So an incarnation stays open until it has left cleanly, was fenced, its
-// machine has rebooted, or the probes of a later one have accounted for it (admission.ts). The coordinator records it in
-// the status, and all members follow that record. Each keeps a copy, because any may become coordinator, and a joining
-// node's state overwrites the record. A member also draws its own conclusions, for the time until the next record.
+// machine has rebooted, or the probes of a later incarnation have accounted for it (admission.ts). Then it is "closed".
+//
+// The coordinator records the open incarnation in the status, as `systole-open`. But a node that joins overwrites its
+// own state, and any member may become the coordinator, so every member keeps a copy. Between two records, a member
+// also updates its copy from the views and boots that it sees.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -21,6 +23,7 @@ export class OpenIncarnations {
   readonly #closed = new Map<NodeId, Incarnation>();
   /** The last incarnation that has left cleanly. */
   readonly #left = new Map<NodeId, Incarnation>();
+  /** The nodes that the status last showed as down. */
   readonly #down = new Set<NodeId>();
 
   constructor(self: NodeId) {
@@ -53,7 +56,8 @@ export class OpenIncarnations {
         this.close(id, Number(state.attributes[INCARNATION] ?? 0));
         this.#down.add(id);
       } else {
-        // It may be the same incarnation, if a fence device has falsely reported it as off.
+        // A node that was down is back. Its incarnation may have to be opened again, if a fence device has falsely
+        // reported it as off.
         if (this.#down.delete(id)) this.#closed.delete(id);
         this.#follow(id, parseBootMark(state.attributes[OPEN_INCARNATION]));
         this.#trackBoot(id, parseBootMark(state.attributes[BOOT]));
@@ -61,7 +65,10 @@ export class OpenIncarnations {
     }
   }
 
-  /** Takes another coordinator's verdict on this node, so that it still holds if this node takes over. */
+  /**
+   * Adopts the coordinator's record of this node's own open incarnation, so that it still holds if this node takes
+   * over.
+   */
   followOwn(cib: Element, own: Incarnation): void {
     const state = nodeState(cib, `${this.#self}`);
     const isUnclean = state?.attributes["in_ccm"] === "false" && !isDown(state);
@@ -72,7 +79,10 @@ export class OpenIncarnations {
     this.#open.set(this.#self, recorded.incarnation === open ? recorded : { incarnation: open, boot: "" });
   }
 
-  /** The record about this node may be outdated, and would get it fenced after a restart of all nodes. */
+  /**
+   * Adopts the record about another node. The record about this node is left to `followOwn`: here it may be outdated,
+   * and would get this node fenced after a restart of all nodes.
+   */
   #follow(id: NodeId, recorded: BootMark): void {
     const { incarnation } = recorded;
     const isCurrent = incarnation > (this.#closed.get(id) ?? 0);
@@ -94,7 +104,10 @@ export class OpenIncarnations {
     else if (reported.incarnation > open.incarnation && hasRebooted) this.close(id, open.incarnation);
   }
 
-  /** A clean leave says nothing about an earlier incarnation, whose resources it may never have probed. */
+  /**
+   * Closes an incarnation that has left cleanly. An earlier one stays open, because its resources may not have been
+   * probed.
+   */
   #leave(id: NodeId, incarnation: Incarnation): void {
     this.#left.set(id, incarnation);
     if (this.#openOf(id) === incarnation) this.close(id, incarnation);
@@ -106,7 +119,7 @@ export class OpenIncarnations {
     if (this.#openOf(id) <= incarnation) this.#open.delete(id);
   }
 
-  /** Has no effect while an earlier incarnation is open. */
+  /** Opens an incarnation, unless an earlier one is open. */
   open(id: NodeId, incarnation: Incarnation): void {
     if (incarnation < this.#openOf(id)) this.#open.set(id, { incarnation, boot: "" });
   }
@@ -121,7 +134,7 @@ export class OpenIncarnations {
     return this.#open.get(id)?.incarnation ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Records the verdict of the coordinator. An `admitted` incarnation replaces all earlier ones. */
+  /** The edits that update `systole-open`. An `admitted` incarnation closes all earlier ones. */
   recordEdits(cib: Element, id: NodeId, admitted: Incarnation | undefined): CibEdit[] {
     const state = nodeState(cib, `${id}`);
     if (state === undefined || isDown(state)) return [];

@@ -9,11 +9,14 @@ import { remainingView, verdictAfterLoss } from "../../quorum-after-loss.ts";
 
 export interface VoteSources {
   readonly quorumUnder: (cib: Element) => QuorumConfig;
-  /** It has a vote, and is not known to be out of reach. */
+  /** Whether an arbiter has a vote, and is not known to be unreachable. */
   readonly hasArbiter: () => boolean;
 }
 
-/** `staying`: the members that are neither off nor shutting down. Empty if even they have no quorum. */
+/**
+ * The members of `staying` that the quorum cannot spare. `staying` are those that are neither off nor shutting down.
+ * The result is empty if even all of them have no quorum.
+ */
 export function neededMembers(
   config: QuorumConfig,
   quorumState: QuorumState,
@@ -27,7 +30,8 @@ export function neededMembers(
     return { isKept, needsNoTie: isKept && votes >= quorumVotes };
   };
 
-  // One count is enough for most views, which matters during a failover.
+  // If a majority remains without the member with the most votes, nobody is needed. That settles most views with one
+  // count, which matters during a failover.
   const [heaviest] = config.nodes.filter(({ id }) => staying.includes(id)).toSorted((a, b) => b.votes - a.votes);
   if (verdictWithout(heaviest?.id).needsNoTie || !verdictWithout(undefined).isKept) return [];
   return staying.filter((id) => !verdictWithout(id).isKept);

@@ -1,7 +1,7 @@
 // Gives a member that is heard again after a restart the time to join.
 //
-// Its earlier incarnation leaves the view as soon as the new one is heard, some heartbeats before that one joins. A plan
-// for the view in between would fence a node that answers, or stop services for a quorum that is about to return.
+// Its earlier incarnation leaves the view as soon as the new one is heard, some heartbeats before that one joins. A
+// plan for the view in between would fence a node that answers, or stop services for a quorum that is about to return.
 
 import type { NodeId, View } from "../../../kernel/membership/view.ts";
 
@@ -16,7 +16,10 @@ export class RejoinGrace {
     this.#graceMs = graceMs;
   }
 
-  /** Any other loss ends the wait, so that it delays no fence of a silent node. */
+  /**
+   * Begins to wait for members that have left by a restart. The loss of a silent node ends the wait, which would delay
+   * its fence.
+   */
   setView(view: View, nowMs: number): void {
     const before = this.#view?.members ?? [];
     const departures = view.departures.filter(({ id }) => before.some((member) => member.id === id));
@@ -31,7 +34,7 @@ export class RejoinGrace {
     if (departures.some(({ cause }) => cause === "silent" || cause === "unreachable")) this.#awaited.clear();
   }
 
-  /** Undefined unless a node is awaited. */
+  /** The end of the wait. Undefined unless a node is awaited. */
   deadlineMs(nowMs: number): number | undefined {
     return this.#awaited.size > 0 && this.#untilMs > nowMs ? this.#untilMs : undefined;
   }

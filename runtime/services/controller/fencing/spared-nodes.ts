@@ -1,5 +1,5 @@
-// Finds the nodes that a last survivor must not fence when it starts alone (kernel/quorum/last-survivor.ts). It waits
-// for them instead.
+// Finds the nodes that must not be fenced by a node that starts alone because it was the last one running
+// (kernel/quorum/last-survivor.ts). That node waits for them instead.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumNode, SparedNode } from "../../../kernel/quorum/types.ts";
@@ -11,7 +11,7 @@ import { holdOf } from "../../../model/records/cluster-stop.ts";
 import { KEPT_SERVICES, KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isTrue } from "../../../model/values/text.ts";
 
-/** Reads only the configuration, because a starting node has no status. */
+/** The nodes to spare, each with the reason. Reads only the configuration, because a starting node has no status. */
 export function sparedNodes(cib: Element, moment: Moment, nodes: readonly QuorumNode[]): SparedNode[] {
   return nodes.flatMap((node) => {
     const cause = causeOf(cib, moment, node);

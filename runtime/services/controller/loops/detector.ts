@@ -1,7 +1,8 @@
-// Reports a cluster that repeats its transitions without a cause.
+// Reports a cluster that repeats its transitions without a cause, such as one that restarts a service again and again.
 //
 // It counts successful operations instead of comparing graphs. So a cycle of several transitions is found too, and an
-// aborted transition counts only for what it has done. The counts restart with each outside cause, and at rest.
+// aborted transition counts only for what it has done. The counts start over with each outside cause, such as a failure
+// or an operator's change, and when a plan has nothing to do.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibPath } from "../../../kernel/messages.ts";
@@ -32,7 +33,9 @@ const OUTSIDE_INPUTS: ReadonlySet<ControllerInput["type"]> = new Set([
 ]);
 
 export class LoopDetector {
-  /** By node, resource and action. It is bounded, because each change of the resources clears it. */
+  /**
+   * The number of successes, by node, resource and action. The map is bounded, because a change of resources clears it.
+   */
   readonly #counts = new Map<string, number>();
   /** The resources with a count above 1. */
   readonly #repeating = new Set<string>();
@@ -42,7 +45,9 @@ export class LoopDetector {
   #recheckAtEpochSeconds: number | undefined;
   /** The resources of the reported loop. A report outlasts the counts, because a change need not end the loop. */
   #reported: ReadonlySet<string> | undefined;
-  /** The attribute, as written in this term. Null if it is removed. */
+  /**
+   * The value that this coordinator has given the loop attribute: null if it has removed it, undefined before either.
+   */
   #published: string | null | undefined;
 
   input({ type }: ControllerInput): void {
@@ -127,7 +132,7 @@ export class LoopDetector {
     if (this.#published !== null) this.#publish(null, context);
   }
 
-  /** Also removes what earlier coordinators have left. */
+  /** Sets the loop attribute on the coordinator, and removes those of earlier coordinators. */
   #publish(value: string | null, { config, writer }: ControllerContext): void {
     const editOn = (id: number) =>
       attributeEdit(writer.working, `${id}`, LOOP_ATTRIBUTE, id === config.self ? value : null);

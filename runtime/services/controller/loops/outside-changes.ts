@@ -1,7 +1,9 @@
-// Tells a CIB change that justifies new operations from the side effects of the cluster's own operations.
+// Distinguishes a CIB change that justifies new operations from a side effect of the cluster's own operations.
 //
-// The status does not record who has written an attribute. A change counts as a side effect if it always occurs during
-// the same operation on its node, once in each run of it. An attribute that flaps by itself does not keep that step.
+// An agent that sets a promotion score in each start can drive a loop, whereas a flapping ping result is an outside
+// cause. The status does not record who has written an attribute. So a change counts as a side effect if it always
+// occurs during the same operation on its node, once in each run. An attribute that flaps by itself does not stay in
+// step with an operation.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../kernel/limits.ts";
@@ -21,7 +23,7 @@ import type { PendingOperation } from "../transition/pending-operations.ts";
 
 /** Attributes in which operators, failures and health agents speak to the scheduler. */
 const DIRECTIVE = /^(?:fail-count-|last-failure-|#|(?:standby|maintenance|shutdown|terminate|site-name)$)/;
-/** A value that differs in each round would add entries for as long as the loop lasts. */
+/** Bounds `#writers`. A value that differs in each round would add entries for as long as the loop lasts. */
 const MAX_TRACKED_CHANGES = CIB_LIMITS.resources;
 
 export class OutsideChanges {
@@ -32,7 +34,7 @@ export class OutsideChanges {
     this.#writers.clear();
   }
 
-  /** `path` is the first place that the coordinator has not changed itself. */
+  /** Whether a change has an outside cause. `path` is the first place that the coordinator has not changed itself. */
   isOutside(path: CibPath, before: Element, after: Element, pending: readonly PendingOperation[]): boolean {
     const [section, , detail] = path;
     if (section?.name !== "configuration" && detail?.name !== "transient_attributes") return true;
@@ -71,14 +73,14 @@ function isRerun(last: Operation, { resource, action, transitionKey }: Operation
   return resource.id === last.resource.id && action === last.action && transitionKey !== last.transitionKey;
 }
 
-/** A transient attribute overrides a permanent one. */
+/** The attributes of a node. A transient attribute overrides a permanent one. */
 function attributesOf(cib: Element, node: string): Map<string, string | undefined> {
   const permanent = nodeAttributes(configurationAt(cib, lastWritten(cib)), node);
   const transient = transientPairs(cib, node).map(({ attributes: { name = "", value } }) => [name, value] as const);
   return new Map([...permanent, ...transient]);
 }
 
-/** The permanent attributes and properties of agents do not count. */
+/** Whether the configuration has changed, apart from the attributes and properties that agents write. */
 function isReconfigured(before: Element, after: Element): boolean {
   const previous = childNamed(before, "configuration") ?? before;
   const current = childNamed(after, "configuration") ?? after;

@@ -1,4 +1,4 @@
-// Guards the transient attribute "maintenance", which `stop --keep-services` sets.
+// Refuses unsafe changes of a node's transient attribute "maintenance", which `stop --keep-services` sets.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isTrue } from "../../../model/values/text.ts";
@@ -7,7 +7,7 @@ import type { RequestOutcome } from "../../messages.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { refuseKeepServices } from "./kept-services.ts";
 
-/** A null value deletes the attribute. */
+/** The refusal of this change, if it is unsafe. A null value deletes the attribute. */
 export function refuseMaintenanceChange(
   cib: Element,
   node: ConfiguredNode,
@@ -20,7 +20,10 @@ export function refuseMaintenanceChange(
   return reason === undefined ? undefined : { outcome: "refused", code: "no-quorum", reason };
 }
 
-/** The node would be fenced for its healthy services. Without fencing, they would start a second time. */
+/**
+ * Refuses to end the maintenance of an offline node that has left services running. The node would be fenced for these
+ * healthy services. Without fencing, they would start a second time.
+ */
 function refuseEnd(cib: Element, { id, name }: ConfiguredNode): RequestOutcome | undefined {
   const services = keptServicesOf(cib, `${id}`);
   if (services.length === 0) return undefined;

@@ -1,5 +1,5 @@
-// Restarts the services after `systole cluster stop` once all nodes have rejoined, then removes the constraints that
-// pinned them to their nodes.
+// Restarts the services after `systole cluster stop`, once all nodes have rejoined. Then removes the location
+// constraints by which that command made each service return to its node.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
@@ -21,10 +21,10 @@ export function restartServicesIfDue(context: ControllerContext): void {
   context.replan("the cluster starts again");
 }
 
-/** Constraint sections known to have no pins; checked with every plan. */
+/** A cache of the constraint sections that have no such constraints, because every empty plan checks for them. */
 const withoutPlacements = new WeakSet<Element>();
 
-/** Removes the constraints that pinned services to their nodes, once a plan has nothing left to do. */
+/** Removes the constraints that return the services to their nodes. Call when a plan has nothing left to do. */
 export function clearPlacements(context: ControllerContext): void {
   const { working } = context.writer;
   const constraints = configSection(working, "constraints");
@@ -35,14 +35,17 @@ export function clearPlacements(context: ControllerContext): void {
     holdOf(working) !== undefined
   )
     return;
+
   const edits = clearPlacementEdits(working);
   if (edits.length === 0) {
     withoutPlacements.add(constraints);
     return;
   }
+
   // Services with a ping rule have yet to start. The first result causes the next plan.
   const pending = pendingAttributes(working, momentAt(context.epochMs, context.config.timeZoneOffsetMinutes));
   if (pending.some(({ source }) => source !== undefined)) return;
+
   context.writer.write(edits);
   // The coordinator's own edits cause no plan.
   if (context.writer.working !== working) context.replan("the services are no longer held where they were");

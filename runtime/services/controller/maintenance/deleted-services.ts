@@ -1,5 +1,6 @@
-// Adds a probe for each start record that the scheduler does not probe, above all for that of a deleted service. The
-// node probes it as it was started, and whatever it finds without a configuration is an orphan.
+// Adds probes to a plan for the start records that the scheduler does not probe, above all for those of deleted
+// services. The node probes such a service with the agent and parameters that started it. If the service runs and is
+// not configured, the next plan stops it as an orphan.
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";
@@ -15,7 +16,8 @@ import { isProbe } from "../transition/operations.ts";
 import { isConfigured } from "./kept-services.ts";
 
 /**
- * The configured timeout was deleted too. A probe that times out counts as a failure, so the service is still stopped.
+ * A fixed timeout, because the configured one was deleted with the service. A probe that times out counts as a failure,
+ * so the service is stopped in that case too.
  */
 const PROBE_TIMEOUT_MS = 60_000;
 
@@ -54,7 +56,8 @@ function probesOn(node: ExecutorNode, graph: TransitionGraph, context: Controlle
 }
 
 /**
- * A configured resource has no probe if it is an instance beyond clone-max, or resource-discovery excludes the node.
+ * The node's start records that the graph does not probe. Besides deleted resources, these are instances beyond
+ * clone-max, and resources that resource-discovery excludes from the node.
  */
 function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: ControllerContext): ResourceIdentity[] {
   const records = unobservedOn(writer.working, nodeId);
@@ -62,12 +65,16 @@ function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: 
 
   const there = graph.synapses.map(({ action }) => action).filter((action) => action.nodeId === nodeId);
   const probed = new Set(there.filter(isProbe).map(({ primitive }) => primitive?.id));
-  // Otherwise its own probe, which has the clone's meta attributes, is only postponed.
+  // Without quorum or before a fence, the scheduler has only postponed the probe of a configured resource. Wait for
+  // that probe, because it has the clone's meta attributes.
   const isFinal = primary && !there.some(({ operation }) => operation === "stonith");
   return records.filter(({ id }) => !probed.has(id) && (isFinal || !isConfigured(writer.working, id)));
 }
 
-/** The services that the node had when it left. Those that the first release started have no start record. */
+/**
+ * The deleted services in `systole-kept-state` that a returned node has not probed yet. This covers services that the
+ * first release started, which have no start record.
+ */
 function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonly ResourceIdentity[] {
   // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is
   // deleted.

@@ -1,7 +1,8 @@
-// Probes the unmanaged services of a node that is about to leave.
+// Probes the unmanaged services of a node that is about to leave. This runs on that node, not on the coordinator.
 //
-// Nothing monitors them in maintenance, so the status still lists one that was stopped by hand, and the node would be
-// fenced for it when the maintenance ends. The probes end with the first service that is not seen stopped.
+// Nothing monitors services in maintenance. So the status still lists a service that was stopped by hand, and the
+// absent node would be fenced for it when the maintenance ends. The services are probed one at a time, until one is not
+// found stopped: the node then leaves something running anyway.
 
 import { childNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -14,7 +15,7 @@ import type { TransitionGraph } from "../../transition.ts";
 import { activeResources, lastCallId } from "../status/history.ts";
 import { isProbe, operationOf } from "../transition/operations.ts";
 
-/** A result is committed within milliseconds, unless the coordinator changes meanwhile. */
+/** How long to wait for the commit of a result. It takes milliseconds, unless the coordinator changes meanwhile. */
 const COMMIT_TIMEOUT_MS = 5_000;
 
 interface ExitProbesConfig {
@@ -63,7 +64,7 @@ export class ExitProbes {
     return true;
   }
 
-  /** The scheduler provides the operations, so there is none where probes are disabled. */
+  /** The probes that the scheduler would plan if the node had no history. There are none where probes are disabled. */
   #probesOf(resources: ReadonlySet<string>): Operation[] {
     const { nodeId, runId, kernel, plan } = this.#config;
     const { synapses } = plan(withoutHistory(kernel.cib, nodeId));

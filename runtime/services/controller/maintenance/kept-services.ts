@@ -1,10 +1,12 @@
-// Forces probes of services that may be running without a history, even where probes are disabled. They would count as
-// stopped, and start twice.
+// Makes sure that a service which may be running is probed, even where the configuration disables probes
+// (enable-startup-probes=false, resource-discovery=never). Otherwise it would count as stopped, and start twice.
 //
-// A node reports such services by its start records. A service that the first release started has none, so
-// while enable-startup-probes or resource-discovery disable any probe, the coordinator also lists the services that a
-// node leaves running in a node attribute. The scheduler gets a CIB with probes enabled, and the unwanted probes are
-// removed from its plan.
+// Two sources name such services. A node reports its start records. And while any probe is disabled, the coordinator
+// lists the services that a node leaves running in `systole-kept-services`; this covers services that the first release
+// started, which have no start record. (`systole-kept-state` is another record: see returning.ts.)
+//
+// To get their probes, the scheduler is given a CIB with probes enabled, and the other probes are removed from its
+// plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";
@@ -45,7 +47,10 @@ export function recordKeptServices(context: ControllerContext): void {
   }
 }
 
-/** Refuses maintenance without quorum: the services could not be listed, so nothing would probe them later. */
+/**
+ * The reason to refuse a node's maintenance, if any: without quorum its services cannot be listed, so nothing would
+ * probe them later.
+ */
 export function refuseKeepServices(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
   if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
   const listed = keptOn(cib, `${node.id}`);
@@ -95,6 +100,7 @@ export function withOnlyKeptProbes(graph: TransitionGraph, context: ControllerCo
   return { ...graph, synapses: graph.synapses.map(withoutProbe) };
 }
 
+/** The services in the node's `systole-kept-services`. */
 function keptOn(cib: Element, id: string): readonly string[] {
   return nodeRecord(cib, id, KEPT_SERVICES)?.split(" ") ?? [];
 }
@@ -114,20 +120,24 @@ export function isConfigured(cib: Element, resource: string): boolean {
   return lineage(cib, resource).length > 0;
 }
 
-/** Unmanaged services are listed before their node stops: the last nodes to leave have no quorum to write anything. */
+/**
+ * The services that the node has left running, or would if it stopped now. Unmanaged services are listed in advance,
+ * because the last nodes to leave have no quorum to write the list.
+ */
 function leftRunning(cib: Element, configuration: Configuration, id: string): readonly string[] {
   const state = nodeState(cib, id);
   const isGoing = state !== undefined && (isLeaving(state) || isDown(state));
   return isGoing ? activeResources(cib, id) : unmanagedServices(cib, configuration, id);
 }
 
+/** Whether the configuration disables any probe. */
 export const skipsProbes = cachedPerConfiguration((configuration) => {
   const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
   const hasNever = locations.some(({ attributes }) => attributes[DISCOVERY] === "never");
   return hasNever || !propertiesIn(configuration).startupProbes;
 });
 
-/** By resources section. */
+/** The lineage of each primitive, cached per <resources>. */
 const lineagesById = memoize((resources: Element) => new Map(lineagesIn(resources, [])));
 
 /** The ids of a primitive and of the groups and clones around it; none if it is not configured. */

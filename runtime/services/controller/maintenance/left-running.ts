@@ -1,5 +1,6 @@
-// Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status
-// although it is down, and is restored from its record if the status is lost.
+// Prevents a second start of "leftovers": services that a node has left running when it stopped in maintenance. The
+// node is down, but their histories stay in the status. If the status is lost, they are restored from
+// `systole-kept-state`.
 
 import { type Element, element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -66,7 +67,10 @@ export function keptHistoryEdit(nodeId: string, { agents, promoted }: Leftovers)
   return { edit: "put", parent: nodeStatePath(nodeId), element: lrm };
 }
 
-/** Without fencing, a member that has not been seen since the cluster started would count as empty. */
+/**
+ * Rebuilds the state of each member that has left services running and has not been seen since the cluster started.
+ * This is needed only without fencing, where the scheduler would take an unseen member for empty.
+ */
 export function restoreLeftovers(context: ControllerContext): void {
   const { writer, config, primary } = context;
   if (!primary || propertiesIn(configurationOf(context)).fencingEnabled) return;
@@ -84,7 +88,7 @@ export function restoreLeftovers(context: ControllerContext): void {
     const attributes = { uname: node.name, ...DOWN, [INCARNATION]: `${kept.incarnation}` };
     const edits: CibEdit[] = [{ edit: "set", path: nodeStatePath(id), attributes }, history];
     const maintenance = kept.isInMaintenance ? attributeEdit(writer.working, id, "maintenance", "true") : undefined;
-    // A report is dropped at a view change, with which the node may be back.
+    // Only for this view: the node may be back in the next one.
     writer.writeForView(edits.concat(maintenance ?? []), undefined);
   }
 }

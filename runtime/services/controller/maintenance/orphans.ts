@@ -1,10 +1,12 @@
-// Tells the scheduler what the history of the configuration, which every node stores, knows about each orphan:
+// Tells the scheduler how to treat orphans: resources that were deleted from the configuration, but still have a
+// history. The stored earlier versions of the configuration supply three facts about each:
 //
-// - The timeout and on-fail of its stop. With the defaults, a slow database would get its node fenced for a rename.
-// - The resources that were added with its deletion or later. Any of them may be its successor.
-// - Its place in the order of the starts on its node.
+// - The timeout and on-fail of its stop. With the defaults, renaming a slow database would get its node fenced.
+// - The resources that were added with its deletion or later. Any of them may be the same service under a new name, its
+//   "successor".
+// - Its place in the order in which the services of its node were started.
 //
-// All are written to the status, so that all who plan from the CIB agree.
+// These facts are written to the status, so that every tool that plans from the CIB gets the same plan.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { reverted } from "../../../kernel/cib/history.ts";
@@ -33,7 +35,7 @@ import { isConfigured } from "./kept-services.ts";
 import { type Prerequisites, prerequisitesIn, startOrder } from "./start-order.ts";
 import { unmanagedServices } from "./unmanaged.ts";
 
-/** So many of the longest ids fit into one value. */
+/** This many ids of the greatest length fit into one attribute value. */
 const MAX_SUCCESSORS = 1000;
 
 /** An orphan just before its deletion. */
@@ -48,7 +50,7 @@ interface LastDefinition {
 /** By the id of the primitive. Undefined for one that the history does not reach back to. */
 type LastDefinitions = Map<string, LastDefinition | undefined>;
 
-/** Call before each plan, because a cleanup or a restart of its node replaces a history. */
+/** Writes the three facts. Call before each plan, because a cleanup or the restart of a node erases them. */
 export function describeOrphans(context: ControllerContext): void {
   const { working } = context.writer;
   const states = nodeStates(working)
@@ -66,7 +68,7 @@ export function describeOrphans(context: ControllerContext): void {
     ...successorEdits(state, last, context),
     ...orderEdits(state, orphans, last),
   ]);
-  // A report is dropped at a view change, after which the history may be gone.
+  // Only for this view: the history may be gone in the next one.
   if (edits.length > 0) context.writer.writeForView(edits, undefined);
 }
 
@@ -79,7 +81,10 @@ function stopEdits(state: Element, { attributes: present }: Element, last: LastD
   return [{ edit: "set", path, attributes }];
 }
 
-/** Only for the orphans that the node leaves running. Every start waits for the stop of the others. */
+/**
+ * Lists the possible successors of the orphans that the node leaves running or has failed to stop. Other orphans need
+ * no list, because every start waits for their stop.
+ */
 function successorEdits(state: Element, last: LastDefinitions, context: ControllerContext): CibEdit[] {
   const cib = context.writer.working;
   const nodeId = state.attributes["id"] ?? "";
@@ -115,7 +120,9 @@ function hasFailedToStop({ children }: Element): boolean {
   return children.some((entry) => entry.attributes["operation"] === "stop" && recordedResult(entry) !== OCF.ok);
 }
 
-/** The resources section that each node_state has no orphans by. Between two plans, most nodes report nothing new. */
+/**
+ * For each <node_state> without orphans, the <resources> that it was checked against. Most stay the same between plans.
+ */
 const checked = new WeakMap<Element, Element | undefined>();
 
 function orphansOn(cib: Element, state: Element): Element[] {
@@ -127,7 +134,7 @@ function orphansOn(cib: Element, state: Element): Element[] {
   return orphans;
 }
 
-/** By stored document. */
+/** The definitions that were looked up already, by the stored CIB. */
 const found = new WeakMap<Element, LastDefinitions>();
 
 interface ReadContext {
@@ -135,12 +142,13 @@ interface ReadContext {
   readonly epochMs: number;
 }
 
-/** Those of the last configurations that had these deleted primitives. */
+/** The prerequisites in the last configurations that still had these deleted primitives. */
 export function lastPrerequisites(ids: readonly string[], log: LogSnapshot, context: ReadContext): Prerequisites[] {
   const last = lastDefinitions(ids, log, context);
   return [...new Set(ids.flatMap((id) => last.get(id)?.prerequisites ?? []))];
 }
 
+/** Undoes the stored changes, newest first, until it has found each of these primitives. */
 function lastDefinitions(ids: readonly string[], log: LogSnapshot, context: ReadContext): LastDefinitions {
   const known: LastDefinitions = found.get(log.cib) ?? new Map();
   found.set(log.cib, known);

@@ -1,4 +1,5 @@
-// Lets a member whose process has restarted return like one that has kept its services (returning.ts).
+// Lets a member whose process has crashed and restarted keep its services. The new incarnation inherits the transient
+// attributes, as after a clean stop (returning.ts), and probe results that it cannot vouch for become failures.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
@@ -13,7 +14,10 @@ import { isInheritedAttribute } from "./returning.ts";
 
 const ATTRIBUTES = "transient_attributes";
 
-/** Hands the transient attributes of a crashed incarnation to the next. Both arguments are <status> elements. */
+/**
+ * Hands the transient attributes of a crashed incarnation to the next one. Both arguments are <status> elements:
+ * `merged` has what the members of a new view report of themselves, and `recorded` is the status before.
+ */
 export function withAttributesOfRestarted(merged: Element, recorded: Element): Element {
   const heirs = new Map(
     childrenNamed(merged, "node_state").flatMap((state) => {
@@ -30,6 +34,7 @@ function inheritedBy(state: Element, before: Element | undefined): Element | und
   if (report === undefined || before === undefined || attributes === undefined) return undefined;
 
   const earlier = Number(before.attributes[INCARNATION]);
+  // The node has kept its start records since the recorded incarnation, which was neither stopped nor fenced.
   const isHeir = report.since <= earlier && earlier < Number(state.attributes[INCARNATION]) && !isDown(before);
   if (!isHeir || childNamed(state, ATTRIBUTES) !== undefined) return undefined;
 
@@ -38,8 +43,9 @@ function inheritedBy(state: Element, before: Element | undefined): Element | und
 }
 
 /**
- * A node without its records cannot tell that a start or promotion is unfinished. While its fence waits, a recorded
- * service that it finds stopped or unpromoted therefore counts as failed.
+ * Turns a probe's result into a failure if an unfinished start or promotion could still overtake it. A restarted node
+ * with the fault `no-records` cannot tell which operations were unfinished. So while its fence waits, a service with a
+ * start record that it finds stopped or unpromoted counts as failed.
  */
 export function withDoubt(result: OperationResult, context: ControllerContext): OperationResult {
   const { node, operation } = result;

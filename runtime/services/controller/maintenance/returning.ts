@@ -1,9 +1,10 @@
 // Lets a node that left services running (`stop --keep-services`, maintenance) return without disturbing them.
 //
-// Its new incarnation has neither transient attributes nor history, and a plan based on part of either would stop or
-// move its services. So the coordinator records both in the configuration when the node leaves. On its return the
-// attributes are restored, and only probes run on it and on related resources until all their results are committed.
-// While the node is away, its recorded services satisfy order constraints.
+// Its new incarnation has neither transient attributes nor a history, and a plan that knew only a part of them would
+// stop or move its services. So when the node leaves, the coordinator saves its services and attributes in the
+// configuration, as `systole-kept-state`. When the node returns, the attributes are restored. Then only probes run on
+// the node and on related resources, until all their results are committed. While the node is away, its recorded
+// services satisfy order constraints.
 
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -31,7 +32,10 @@ const RESTORED = "systole-restored";
 
 const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
 
-/** Each incarnation is unfenced ("#"), and makes its own reports and preflight checks. */
+/**
+ * Whether a transient attribute passes to the node's next incarnation. Those of the shutdown do not. Neither do those
+ * that each incarnation earns anew: its unfencing ("#"), its agents' reports and vetoes, and its preflight checks.
+ */
 export function isInheritedAttribute(name: string): boolean {
   const isOwn =
     name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE;
@@ -88,12 +92,13 @@ export function restoreAttributes(context: ControllerContext): void {
     const kept = returnedWith(cib, node, context);
     const incarnation = `${context.incarnationOf(node.id)}`;
     if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === incarnation) continue;
+
     const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
     const valid = isValid ? kept.attributes.filter(([name]) => isInheritedAttribute(name)) : [];
     const missing = valid.filter(([name]) => transientAttribute(cib, id, name) === undefined);
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
     const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
-    // A report is dropped at a view change, after which this may be another incarnation.
+    // Only for this view: the node may have another incarnation in the next one.
     context.writer.writeForView([...edits, mark], undefined);
     if (edits.length > 0) context.replan(`the attributes of ${node.name} were restored`);
   }
@@ -105,8 +110,11 @@ function hasHistory(cib: Element, id: string): boolean {
 }
 
 /**
- * Returns a filter for the actions that may start. Removes a node's record once all its probes are in; the hold lasts
- * until that is committed, together with the attributes that the probes set.
+ * Returns a filter for the actions that may start. While a returned or restarted node is being probed, the filter holds
+ * back all other operations on that node, and on resources related to its services.
+ *
+ * Also removes `systole-kept-state` once all probes of the node have answered. The hold lasts until that removal is
+ * committed, together with the attributes that the probes have set.
  */
 export function filterForReturningNodes(
   context: ControllerContext,
@@ -132,6 +140,7 @@ export function filterForReturningNodes(
     if (kept === undefined) continue;
 
     const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
+    // All probes have answered, and their results are committed.
     const isIn =
       !isProbing(node) && committed !== undefined && working !== undefined && sameElement(committed, working);
     const isRecorded = () => nodeRecord(writer.working, id, KEPT_STATE) !== undefined;
@@ -139,7 +148,8 @@ export function filterForReturningNodes(
       writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
     if (isIn && isRecorded()) continue;
 
-    // Otherwise an attribute that a probe removes could be restored afterwards.
+    // Even the probes wait until the restored attributes are committed. Otherwise an attribute that a probe removes
+    // could be restored afterwards.
     const holdsProbes = committed?.attributes[RESTORED] !== working?.attributes[RESTORED];
     hold(id, kept.services, holdsProbes);
   }

@@ -1,5 +1,6 @@
-// Reconstructs the order in which the services of a node have started. The operation history loses it with a cleanup, a
-// restart or a reload, but the groups and constraints that have caused it are in the history of the configuration.
+// Reconstructs the order in which the services of a node have started, so that orphans can stop in reverse. The
+// operation history loses that order with a cleanup, a restart or a reload. But the groups and constraints that caused
+// it are still in the earlier versions of the configuration.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { append } from "../../../kernel/objects.ts";
@@ -9,7 +10,7 @@ import { componentsOf } from "../../../model/values/components.ts";
 import type { Cluster, Instance } from "../../scheduler/mod.ts";
 import { callIdOf } from "../status/history.ts";
 
-/** The primitives of a configuration, in its order, each with those that must run longer. */
+/** For each primitive of a configuration, in the order of definition: the primitives that must stop after it. */
 export type Prerequisites = ReadonlyMap<string, readonly string[]>;
 
 export function prerequisitesIn({ definitions, services, orderings }: Cluster): Prerequisites {
@@ -31,7 +32,7 @@ export function prerequisitesIn({ definitions, services, orderings }: Cluster): 
   return prerequisites;
 }
 
-/** The call that gave a service its role. 0 if a probe has found it. */
+/** The call id of the operation that gave a service its role. 0 if only a probe has found it. */
 function startCallOf({ children }: Element): number {
   const calls = children.filter(
     ({ attributes: { interval, operation } }) => interval === "0" && operation !== "monitor",
@@ -39,7 +40,10 @@ function startCallOf({ children }: Element): number {
   return Math.max(0, ...calls.map(callIdOf));
 }
 
-/** The ids of the histories. Unrelated services are in the order of their calls, or else of the configuration. */
+/**
+ * The ids of these histories, each after its prerequisites in the given versions of the configuration. Unrelated
+ * services are in the order of their calls if all are known, and otherwise in that of the configuration.
+ */
 export function startOrder(histories: readonly Element[], versions: readonly Prerequisites[]): string[] {
   const primitiveOf = (history: Element) => baseId(idOf(history));
   const started = histories.toSorted((a, b) => startCallOf(a) - startCallOf(b));

@@ -14,8 +14,8 @@ import { transientAttribute } from "../../attributes/edits.ts";
 import { activeResources } from "../status/history.ts";
 
 /**
- * Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have
- * is-managed=false. The connection of a remote node stays managed in its member's maintenance.
+ * The services that are active on a node and unmanaged: they have is-managed=false, or they, their guest, the node or
+ * the cluster are in maintenance. The connection of a remote node stays managed in the maintenance of its owner.
  */
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
   if (propertiesIn(configuration).maintenance) return activeResources(cib, nodeId);

@@ -11,8 +11,8 @@ import type { RemoteReport } from "../../remote/messages.ts";
 import type { ControllerInput } from "../inputs.ts";
 
 /**
- * Consecutive non-empty plans that may be discarded. Views, fences, requests and changes that were already in the log
- * cannot be held.
+ * After this many non-empty plans in a row were stale, the next is computed synchronously. Holding changes does not
+ * always suffice: views, fences, requests and changes that are already in the log cannot be held.
  */
 export const MAX_STALE_PLANS = 5;
 /**
@@ -21,7 +21,8 @@ export const MAX_STALE_PLANS = 5;
  */
 export const PLAN_TIMEOUT_MS = 60_000;
 
-export type MemberReport = Extract<
+/** What a member tells the coordinator about operations or remote nodes. */
+export type Report = Extract<
   ControllerInput,
   { type: "operation-result" | "operations-under-way" | RemoteReport["type"] }
 >;
@@ -36,7 +37,7 @@ export interface PendingPlan {
 
 export class BackgroundPlan {
   pending: PendingPlan | undefined;
-  #held: MemberReport[] = [];
+  #held: Report[] = [];
   #lastId = 0;
   #stale = 0;
 
@@ -59,15 +60,17 @@ export class BackgroundPlan {
     return this.#lastId;
   }
 
-  hold(report: MemberReport): void {
+  hold(report: Report): void {
     this.#held.push(report);
   }
 
-  release(): readonly MemberReport[] {
+  release(): readonly Report[] {
     return this.#held.splice(0);
   }
 
-  /** A needed plan was stale or timed out. */
+  /**
+   * Counts a needed plan that was stale. Without a plan, as after a timeout, the next one is computed synchronously.
+   */
   missed(plan: Plan | undefined): void {
     this.#stale = plan === undefined ? MAX_STALE_PLANS : this.#stale + 1;
   }

@@ -1,7 +1,9 @@
-// Clears the failures that a mistake in the configuration has caused, once it is corrected or undone. The scheduler
-// does so only for a resource's own parameters, because the history records no more than those.
+// Clears the failures that a mistake in the configuration has caused, once that mistake is corrected or undone.
 //
-// Another failure stays while its service runs: clearing it could move the service back to a broken node.
+// The scheduler clears a failure only when the resource's own parameters change, because the history records no more.
+// Here, all its "circumstances" count: also its secrets, plugin, operations and prerequisites. When they change, a
+// failure is cleared if it occurred while the cluster applied an earlier change of them, or if the service runs
+// nowhere. Any other failure stays, because clearing it could move a running service back to a broken node.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -23,7 +25,7 @@ import { isHealthyOn } from "../status/history.ts";
 import { clearFailureEdits, forgetFailureEdits } from "../status/results.ts";
 
 const CORRECTABLE: ReadonlySet<string> = new Set(["start", "monitor", "promote"]);
-/** The nearest ones count, so that a long chain of resources costs no more than a short one. */
+/** Only this many of the nearest prerequisites are compared, so that a long chain costs no more than a short one. */
 const MAX_PREREQUISITES = 32;
 
 export interface Failure {
@@ -80,7 +82,7 @@ export class Corrections {
   }
 }
 
-/** The failures that the coordinator clears after this change, of the resources that run nowhere. */
+/** Predicts which failures of resources that run nowhere the coordinator will clear after this change. */
 export function correctedFailures(before: Element, after: Element, moment: Moment): Failure[] {
   return recoveredFailures(after).filter(
     ({ resource }) =>
@@ -97,7 +99,10 @@ export function clearingEdits(cib: Element, { nodeId, resource }: Failure): CibE
   return [...clearFailureEdits(cib, nodeId, resource), ...forgetFailureEdits(cib, nodeId, resource)];
 }
 
-/** A later operation has succeeded, so the state of the instance is known without them. No stop of it has failed. */
+/**
+ * The failed starts, monitors and promotions that can be cleared safely: a later operation has succeeded, so the state
+ * of the instance is known without them, and no stop of the instance has failed.
+ */
 export function recoveredFailures(cib: Element): Failure[] {
   return nodeStates(cib).flatMap((state) =>
     historiesOf(state)
@@ -115,7 +120,7 @@ export function recoveredFailures(cib: Element): Failure[] {
   );
 }
 
-/** All in the configuration that can make an operation of a primitive fail. */
+/** Everything in the configuration that can make an operation of a primitive fail, as a text to compare. */
 function circumstancesOf(cib: Element, id: string, moment: Moment): string {
   const configuration = configurationAt(cib, moment);
   const primitives = primitivesById(configuration);

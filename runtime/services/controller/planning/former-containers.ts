@@ -1,5 +1,5 @@
-// Keeps the former definition of the containers that wait in a halted rollout. Otherwise each that fails or moves would
-// get the image that has halted it.
+// Keeps the former definition of the containers that a halted rollout has not replaced yet. Otherwise, such a container
+// would get the new image when it fails or moves, although that image has halted the rollout.
 //
 // A record in the configuration names, for each replica, the change that has replaced its definition. The definition
 // itself comes from the history, because its options may contain secrets.
@@ -33,7 +33,7 @@ interface FormerContainer {
   readonly container: Primitive;
 }
 
-/** The graph of a plan, in which pinned containers start with their former parameters. Also updates the records. */
+/** The plan's graph, in which these containers start with their former parameters. Also updates the records. */
 export function withFormerContainers({ graph, rollouts = [] }: Plan, context: ControllerContext): TransitionGraph {
   const { writer } = context;
   const records = safetyRecords(writer.working).filter(({ kind }) => kind === FORMER_CONTAINERS);
@@ -62,7 +62,7 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
   return { ...graph, synapses };
 }
 
-/** By the index of the replica, like `recorded`. */
+/** The former definition of each replica that needs one, by its index. `recorded` has the change numbers, or 0. */
 function formerContainersOf(
   id: string,
   recorded: readonly number[],
@@ -107,7 +107,7 @@ function formerContainersOf(
   });
 }
 
-/** The parameters of a container have no rules. */
+/** The parameters of a container have no rules, so any node serves to compare them. */
 const ANY_NODE = { name: "", attributes: new Map<string, string>() };
 
 function readBundle(cib: Element, id: string, { config, epochMs }: ControllerContext) {
@@ -117,7 +117,7 @@ function readBundle(cib: Element, id: string, { config, epochMs }: ControllerCon
   return bundle?.kind === "bundle" ? { ...bundle, definitions } : undefined;
 }
 
-/** By stored document and bundle. */
+/** The cache of `earlierVersions`, by stored CIB and bundle. */
 const knownVersions = memoize((_: Element) => new Map<string, ReadonlyMap<number, Element>>());
 
 /** The document before each change of a bundle, by the number of that change. Newest first. */

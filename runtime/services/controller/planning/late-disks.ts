@@ -1,7 +1,9 @@
-// Clears the failed start of a file system whose disk was missing, once the node's preflight finds the disk.
+// Clears the failed start of a file system whose disk was missing, once the node's preflight check finds the disk.
 //
-// It is for a disk that comes up after its machine, and so has three limits. The file system ran nowhere. The failure is
-// recent: later, somebody may be restoring that disk. And each node gets one retry until the file system has run.
+// This is meant for a disk that comes up after its machine, and so has three limits:
+// - The file system must have run nowhere while the disk was missing.
+// - The failure must be recent. If the disk appears much later, somebody may be restoring it.
+// - Each node gets one retry until the file system has run.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
@@ -14,7 +16,7 @@ import { failurePolicyOf } from "../../../model/status/configured.ts";
 import type { ControllerContext } from "../effects.ts";
 import { clearingEdits, type Failure, recoveredFailures, runsNowhere } from "./corrections.ts";
 
-/** A storage array can boot for ten minutes after a power cut. */
+/** How long a failure counts as recent. A storage array can boot for ten minutes after a power cut. */
 const LATE_DISK_MS = 15 * 60_000;
 
 export class LateDisks {
@@ -59,7 +61,9 @@ export class LateDisks {
   }
 }
 
-/** With another `on-fail` than the default, the operator wants to decide. */
+/**
+ * Whether a file system has failed to start, with the default on-fail. With any other, the operator wants to decide.
+ */
 function isMountFailure(cib: Element, { resource, entry }: Failure, moment: Moment): boolean {
   const configuration = configurationAt(cib, moment);
   const primitive = primitivesById(configuration).get(baseId(resource));

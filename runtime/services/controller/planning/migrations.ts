@@ -1,5 +1,5 @@
-// Completes a live migration before a plan reverses it. The plan would stop the resource on both nodes, and a virtual
-// machine would boot again.
+// Completes a live migration that a new plan would break off. That plan would stop the resource on both nodes, and a
+// virtual machine would have to boot again.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
@@ -7,8 +7,8 @@ import { isProbe } from "../transition/operations.ts";
 import { Related } from "./related.ts";
 
 /**
- * Replaces the actions on each such resource and its related ones. The plan after this transition has them again.
- * Fences and probes stay.
+ * Replaces the actions on each such resource and on its related ones by those that complete the migration. The plan
+ * after this transition has them again. Fences and probes stay.
  */
 export function withMigrationsCompleted(graph: TransitionGraph, cib: Element): TransitionGraph {
   const { completions, synapses } = graph;

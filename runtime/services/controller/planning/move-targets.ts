@@ -1,5 +1,5 @@
-// Wakes the idle agents of the nodes to which a plan moves resources. In a planned move the old node keeps serving until
-// they run, because the start of a sandbox takes longer than that of a virtual IP.
+// Wakes the idle agents of the nodes to which a plan moves resources. Starting an agent's sandbox takes longer than
+// starting a virtual IP. So in a planned move, the stop on the old node waits until the target's agents run.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";
@@ -14,7 +14,7 @@ export class MoveTargets {
   readonly #askedMs = new Map<NodeId, number>();
   /** By resource: the node for which its stop waits. */
   readonly #awaited = new Map<string, NodeId>();
-  /** That of the last plan. */
+  /** The configuration at the last plan. */
   #configuration: Configuration | undefined;
 
   planned({ synapses }: TransitionGraph, moves: readonly ResourceMove[], context: ControllerContext): void {
@@ -27,6 +27,7 @@ export class MoveTargets {
       return;
     }
 
+    // A move is planned work if a change of the configuration or a shutdown has caused it.
     const isPlanned = (before !== undefined && before !== this.#configuration) || has("do_shutdown");
     for (const name of new Set(moves.map(({ to }) => to))) {
       const node = nodeNamed(context.config, name)?.id;
@@ -42,7 +43,10 @@ export class MoveTargets {
     for (const [resource, target] of this.#awaited) if (target === node) this.#awaited.delete(resource);
   }
 
-  /** Without quorum, another partition may be about to start the resource. */
+  /**
+   * Whether a stop waits for its target's agents. It never does without quorum: another partition may start the
+   * resource.
+   */
   holds({ operation, primitive }: GraphAction, { primary }: ControllerContext): boolean {
     return primary && operation === "stop" && this.#awaited.has(primitive?.id ?? "");
   }

@@ -1,5 +1,7 @@
-// Follows the resources that have never run (model/records/never-run.ts): takes them off the record when they do, and
-// probes those that are blocked again after a correction.
+// Maintains the list of resources that have never run (model/records/never-run.ts). If the stop of such a resource
+// fails, the cause is probably a mistake in its definition, so the resource is blocked and its node is not fenced.
+//
+// This file takes a resource off the list once it has run, and probes a blocked one again when its definition changes.
 
 import { childrenNamed, type Element, element, sameElement } from "../../../kernel/cib/element.ts";
 import { groupBy, memoize } from "../../../kernel/objects.ts";
@@ -27,29 +29,36 @@ import { isActive } from "../status/history.ts";
 import type { PendingOperations } from "../transition/pending-operations.ts";
 
 /**
- * The record is part of the configuration, so the first starts of this period share one change. A failed stop or a
- * shutdown does not wait for its end.
+ * Resources that have run are taken off the list at this interval, so that many first starts share one change of the
+ * configuration. A failed stop or a shutdown does not wait for it.
  */
 export const DELISTING_DELAY_MS = 60_000;
 
-/** A history by which the service may be running. */
+/** A resource on one node, where its history says that it may be running. */
 interface Copy {
   readonly id: string;
-  /** `stuck`: its stop has failed where it was seen running, which no record spares. */
+  /**
+   * `seen`: an operation has succeeded. `doubtful`: none has, or its node reports that it cannot start. `blocked`: its
+   * stop has failed before it was seen running. `stuck`: its stop has failed after that, so the list does not spare its
+   * node.
+   */
   readonly state: "seen" | "doubtful" | "blocked" | "stuck";
 }
 
-/** What the coordinator remembers of a resource on the record. */
+/** The watch over one listed resource, until it has run with its present definition. */
 interface Trial {
   readonly signature: string | undefined;
-  /** If it ran already, it may do so with its former settings. A restart or a monitor has shown that by then. */
+  /**
+   * From when a running copy proves the definition. A resource that ran when it was listed may still have its former
+   * settings; by this time, a restart or a monitor has tested the new ones.
+   */
   readonly provableMs: number;
   isProven: boolean;
 }
 
 export class NewResources {
   readonly #trials = new Map<string, Trial>();
-  /** The definition with which each was last tried. */
+  /** The definition with which each resource was last tried. */
   readonly #tried = new Map<string, Definition>();
   #properties: Element | undefined;
   /** All that the last pass over the record has read. */
@@ -63,7 +72,10 @@ export class NewResources {
     this.deadlineMs = undefined;
   }
 
-  /** A new secret or plugin leads to no plan by itself. */
+  /**
+   * Whether to call `reconcile` between plans: the timer is due, or a secret or plugin may have changed, which causes
+   * no plan.
+   */
   isDue({ writer, nowMs }: ControllerContext, isIdle: boolean): boolean {
     const hasChanged = configSection(writer.working, "crm_config") !== this.#properties;
     return (isIdle && hasChanged) || nowMs >= (this.deadlineMs ?? Number.POSITIVE_INFINITY);
@@ -123,7 +135,10 @@ export class NewResources {
     this.#delist(obsolete, isUrgent, context);
   }
 
-  /** A secret in a file changes without a change of the configuration. Only the node that runs the service notices. */
+  /**
+   * Lists a resource again if its node reports a wrong secret. A secret in a file changes without a change of the
+   * configuration, so only that node notices.
+   */
   #listWrongSecrets({ writer }: ControllerContext): void {
     for (const id of nodeStates(writer.working).flatMap((state) => reporting(WRONG_SECRET, state))) {
       this.#trials.delete(id);
@@ -153,7 +168,7 @@ export class NewResources {
     const isDue = isUrgent || nowMs >= (this.deadlineMs ?? Number.POSITIVE_INFINITY);
     if (isDue && primary) writer.write(delistingEdits(writer.working, ids));
 
-    // A report that ends leads to no plan, so the record is checked as long as it lists anything.
+    // The timer runs as long as anything is listed, because no plan follows when an agent withdraws its report.
     if (isDue || this.deadlineMs === undefined) this.deadlineMs = nowMs + DELISTING_DELAY_MS;
   }
 }

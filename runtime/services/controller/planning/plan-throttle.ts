@@ -14,8 +14,8 @@ export class PlanThrottle {
   /** The first reason for a plan since the last one. */
   reason: string | undefined;
   /**
-   * Delays the plan and the remaining actions of the previous one. A tick triggers it, so that a client's change is
-   * answered before planning.
+   * The end of the delay, for the plan and for the remaining actions of the previous one. Only a tick ends it, even if
+   * it is over already, so that a client's change is answered before planning.
    */
   pausesUntilMs: number | undefined;
   /** The delay only collects results, so the previous plan's probes may continue. */
@@ -31,6 +31,7 @@ export class PlanThrottle {
     this.collectsResults = false;
   }
 
+  /** Requests a throttled plan. A plan that is already due at once is not delayed. */
   afterChange(reason: string, nowMs: number): void {
     const canWait = this.reason === undefined || this.pausesUntilMs !== undefined;
     this.atOnce(reason);
@@ -38,6 +39,7 @@ export class PlanThrottle {
       this.pausesUntilMs = Math.max(this.#plannedUpToMs - PLAN_BURST * PLAN_INTERVAL_MS, this.#restsUntilMs, nowMs);
   }
 
+  /** Like `afterChange`, but probes continue during the delay, unless something else has also requested the plan. */
   afterResult(reason: string, nowMs: number): void {
     const gathers = this.reason === undefined || this.collectsResults;
     this.afterChange(reason, nowMs);

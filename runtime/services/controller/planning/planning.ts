@@ -24,7 +24,7 @@ import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
-import { BackgroundPlan, type MemberReport, type PendingPlan } from "./background-plan.ts";
+import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
 import { Corrections } from "./corrections.ts";
 import { withFormerContainers } from "./former-containers.ts";
 import { LateDisks } from "./late-disks.ts";
@@ -53,7 +53,7 @@ export interface PlanningDeps {
   readonly options: () => Properties;
   /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
-  readonly onReport: (report: MemberReport) => void;
+  readonly onReport: (report: Report) => void;
 }
 
 export class Planning {
@@ -71,7 +71,7 @@ export class Planning {
   #againMs: number | undefined;
   #waitsForNodes = false;
   #reportedProblems = new Set<string>();
-  /** The current plan, until its first disruptive action begins. */
+  /** The current plan, if it disrupts a service. It is emitted for an explanation when the first such action begins. */
   #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
 
   constructor(deps: PlanningDeps) {
@@ -90,7 +90,7 @@ export class Planning {
     return this.#background.holdsChanges;
   }
 
-  /** The reports of the members wait for a plan. */
+  /** Whether the members' reports are being held until a background plan arrives. */
   get holdsReports(): boolean {
     return this.#background.pending !== undefined;
   }
@@ -113,7 +113,7 @@ export class Planning {
     this.#followUps = 0;
   }
 
-  /** Requests a delayed plan, because it may fail like the last one. */
+  /** Requests a plan after a pause, because an immediate one may fail like the last. */
   later(reason: string, nowMs: number): void {
     this.atOnce(reason);
     this.#throttle.pausesUntilMs = nowMs + MIN_RECHECK_MS;
@@ -132,7 +132,7 @@ export class Planning {
     this.#followUps = 0;
   }
 
-  report(report: MemberReport): void {
+  report(report: Report): void {
     if (this.#background.pending === undefined) this.#deps.onReport(report);
     else this.#background.hold(report);
   }
@@ -177,6 +177,7 @@ export class Planning {
       this.#begin(plan, pending, context);
       this.#execute(context);
     } else if (plan?.graph.synapses.length === 0 && engine.run === undefined) {
+      // A stale plan that was empty has delayed nothing, so it does not count as missed.
       this.#throttle.discarded(pending.sinceMs, plan.tookMs ?? 0);
     } else {
       this.#background.missed(plan);
@@ -197,6 +198,7 @@ export class Planning {
     engine.dropLate(context);
     engine.recordPseudoActions(context);
     if (this.#newResources.isDue(context, this.isIdle)) this.#newResources.reconcile(context, engine.pendingOperations);
+
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
       if (this.#throttle.pausesUntilMs !== undefined && (!isTick || this.#throttle.pausesUntilMs > context.nowMs)) {
@@ -204,6 +206,7 @@ export class Planning {
         if (this.#throttle.collectsResults) this.#execute(context, isProbe);
         return;
       }
+
       if (this.#throttle.reason !== undefined) this.#plan(this.#throttle.reason, context);
       if (this.#background.pending !== undefined) return;
       this.#execute(context);
@@ -224,14 +227,15 @@ export class Planning {
       ({ id }) => this.#throttle.reason !== undefined || engine.isProbing(id),
     );
     const isDue = (action: GraphAction): boolean => isWanted(action) && !this.targets.holds(action, context);
-    // A returning node's probes may wait for its unfencing, so what that waits for cannot be held until they are in.
+    // A returning node's probes may wait for its unfencing. The actions before that unfencing must not wait for the
+    // probes.
     engine.advance(context, (action) => isDue(action) && (mayStart(action) || engine.delaysUnfencing(action)));
     this.#explainIfBegun(context);
   }
 
   /**
-   * A plan assumes that unprobed resources are stopped, and may be replaced without disrupting anything. So report it
-   * only once it acts.
+   * Emits the plan for an explanation once it has begun to disrupt a service. Until then it may be replaced without any
+   * effect, because it assumes that unprobed resources are stopped.
    */
   #explainIfBegun(context: ControllerContext): void {
     const { run } = this.#deps.engine;
@@ -240,7 +244,10 @@ export class Planning {
     this.#unexplained = undefined;
   }
 
-  /** Unseen nodes may run resources, so they get time to appear before any decision about them. */
+  /**
+   * Whether to wait for nodes that have not been seen since the start. They may run resources, so they get time to
+   * join.
+   */
   #missesUnseenNodes({ config, writer, nowMs, incarnationOf }: ControllerContext): boolean {
     if (nowMs >= this.#deps.startupUntilMs()) return false;
     const nodes = admittedNodes(writer.working, config.nodes);
@@ -251,11 +258,13 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
 
+    // Complete the status that the scheduler reads.
     restoreLeftovers(context);
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     this.#corrections.reconcile(context, false);
     describeOrphans(context);
+
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
@@ -266,19 +275,23 @@ export class Planning {
     } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, context);
   }
 
+  /** Adds the controller's own changes to a plan, and begins it as the next transition. */
   #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<PendingPlan, "id">, context: ControllerContext): void {
     this.#background.settled();
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#throttle.made(sinceMs, this.#tookMs);
+
     const planned = withMigrationsCompleted(withFormerContainers(plan, context), cib);
     const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(planned, context), context), cib);
     this.#deps.fences.timeoutMs = graph.stonithTimeoutMs;
     context.writer.write(stayEdits(graph, cib, context.config.nodes));
-    // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.
+
+    // Each probe that finds a service running leads to a new plan. These plans are not logged, because the finding is.
     const continuesProbing = [this.#deps.engine.run?.graph, graph].every(hasProbes);
     this.#deps.engine.begin(graph, this.#count, reason, context);
     this.targets.planned(graph, this.transition?.moves ?? [], context);
+
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
     this.#reportProblems(plan.problems, context);
     if (publishRollouts(plan, context)) this.#followUps = 0;
@@ -288,6 +301,7 @@ export class Planning {
       const text = formatTransition(graph, this.#count, reason);
       context.report({ kind: "transition", code: "begins", text, severity: "info" });
     }
+
     const actionIds = disturbingActions(graph);
     const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
     this.#unexplained = actionIds.length === 0 ? undefined : { plan: disturbing, actionIds };
@@ -308,7 +322,10 @@ export class Planning {
     this.#reportedProblems = new Set(problems.map(({ text }) => text));
   }
 
-  /** What only the next plan contains must not wait for a remote node. That plan adopts the pending operations. */
+  /**
+   * Requests the next plan while this transition waits for an unresponsive remote node, so that the work of that plan
+   * does not wait too. It adopts the pending operations.
+   */
   #planAhead(): void {
     if (this.#throttle.reason !== undefined || this.#followUps >= MAX_FOLLOW_UP_PLANS - 1) return;
 
@@ -338,7 +355,10 @@ function hasProbes(graph: TransitionGraph | undefined): boolean {
   return graph?.synapses.some(({ action }) => isProbe(action)) === true;
 }
 
-/** A released node stays in the plan until it has left. If that is all, the plan is empty. */
+/**
+ * Empties a graph that would change nothing. The shutdown of a node that may leave stays in every plan until it has
+ * left.
+ */
 function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   const isDone = ({ action }: Synapse) =>
     (action.kind === "pseudo" && !changesStatus(action, cib)) ||

@@ -23,7 +23,7 @@ export class Related {
     for (const constraint of constraints) this.#addConstraint(constraint);
   }
 
-  /** A clone instance (`db:0`) is in its primitive's set. */
+  /** The id that stands for the resource's set. A clone instance (`db:0`) is in the set of its primitive. */
   setOf(resource: string): string {
     return this.#find(baseId(resource));
   }

@@ -1,11 +1,14 @@
-// Publishes the rollouts of the last plan, for the status and the log.
+// Publishes the state of each bundle's rollout, as the last plan has found it: in a transient attribute of the
+// coordinator, and in the log.
 
 import { ROLLOUT_ATTRIBUTE, rolloutAttribute } from "../../../model/records/rollouts.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { Plan } from "../../messages.ts";
 import type { ControllerContext } from "../effects.ts";
 
-/** Also removes what earlier coordinators have left. Returns whether a rollout has begun, advanced or halted. */
+/**
+ * Writes these attributes, and removes those of earlier coordinators. Returns whether a rollout's state has changed.
+ */
 export function publishRollouts({ rollouts = [] }: Plan, context: ControllerContext): boolean {
   const { config, writer } = context;
   const write = (node: number, name: string, value: string | null): void => {

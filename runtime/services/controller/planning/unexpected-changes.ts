@@ -8,6 +8,7 @@ import { remoteKeyName } from "../../../model/records/cluster-secrets.ts";
 import { PARAMETERS_PREFIX } from "../../../model/records/renamed-parameters.ts";
 import { CLUSTER_SECRET } from "../../../model/records/safety-state.ts";
 
+/** The attributes of <cib> on which no plan depends. */
 const BOOKKEEPING = new Set([
   "epoch",
   "num_updates",
@@ -47,6 +48,7 @@ function differenceIn(before: Element, after: Element, expected: Element, cib: E
   }
   const count = alignedCount(before, after, expected);
   const below =
+    /** Compares the first `count` children, which have the same positions in all three trees. */
     differenceInPlace(before, after, expected, count, cib) ?? differenceFrom(before, after, expected, count, cib);
   return below && [stepOf(after), ...below];
 }
@@ -91,6 +93,7 @@ function differenceInPlace(
   return undefined;
 }
 
+/** Compares the remaining children by name and id, because some were added, removed or reordered. */
 function differenceFrom(
   before: Element,
   after: Element,

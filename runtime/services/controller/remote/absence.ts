@@ -1,4 +1,8 @@
-// Records that a remote node is lost, disconnected or off, and that its daemon answers again.
+// Writes the <node_state> of a remote node that goes away or comes back. A node is away in one of three ways:
+//
+// - lost: it is silent, and anything may still run there (`recordLoss`);
+// - disconnected: its connection was stopped, and the history tells what runs there (`recordStop`);
+// - off: it was fenced or has rebooted, so nothing runs there (`recordOff`).
 
 import { childNamed } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -25,7 +29,7 @@ import { activeResources, historyOf, historyPath, isActive } from "../status/his
 import { forgetEdits } from "../status/node-states.ts";
 import { DISCONNECTED, endSession, liveOwner } from "./sessions.ts";
 
-/** `silentMs`: the time since its last sign of life, if that is known. */
+/** Marks the node as lost. `silentMs`: the time since its last sign of life, if that is known. */
 export function recordLoss(
   name: string,
   reason: string,
@@ -46,18 +50,24 @@ export function recordLoss(
   context.replan(`${name} is lost`);
 }
 
-/** A monitor of its connection has succeeded. In a new view, the failure before it may be repeated after the attach. */
+/**
+ * Takes back a loss, after a monitor of the connection has succeeded. The loss may be outdated: in a new view, the
+ * owner may resend an earlier failure after it has attached again.
+ */
 export function recordReturn(name: string, { writer }: ControllerContext): void {
   if (isLost(remoteState(writer.working, name)))
     writer.writeForView([stateEdit(name, { in_ccm: "true", [LOST]: null, [LAST_HEARD]: null })], undefined);
 }
 
 export function recordFence(name: string, context: ControllerContext): void {
+  /** Marks the node as running nothing: ends its session, and deletes its history and attributes. */
   recordOff(name, context);
   awaitDaemon(name, `${name} is off`, context);
 }
 
-/** A node that runs nothing counts as shut down until its daemon answers, so that no plan waits for it. */
+/**
+ * Sets the node's `shutdown` attribute, so that no plan connects to it or waits for it until its daemon answers.
+ */
 export function awaitDaemon(name: string, why: string, context: ControllerContext): void {
   const { writer } = context;
   if (remoteNodes(writer.working).get(name)?.kind !== "remote") return;
@@ -67,7 +77,10 @@ export function awaitDaemon(name: string, why: string, context: ControllerContex
   context.replan(why);
 }
 
-/** The status is lost when all members exit, but the record of a cluster stop tells which nodes it has left empty. */
+/**
+ * Restores the state of the remote nodes that `systole cluster stop` has left empty. The status is lost when all
+ * members exit, but the record of that stop names them.
+ */
 export function recordStoppedNodes(context: ControllerContext): void {
   const { writer, primary } = context;
   for (const name of primary ? emptyRemoteNodes(writer.working) : []) {
@@ -104,7 +117,10 @@ export function recordOff(name: string, context: ControllerContext): void {
   context.onLoss({ id: name, name }, before);
 }
 
-/** The member can reach the daemon again. */
+/**
+ * Lets a plan connect the node again, after `member` has reached its daemon: undoes `awaitDaemon`, and clears that
+ * member's failed start of the connection.
+ */
 export function allowConnection(name: string, member: NodeId, context: ControllerContext): void {
   const { writer } = context;
   const isHeld = context.incarnationOf(name) === undefined;
@@ -120,7 +136,10 @@ export function allowConnection(name: string, member: NodeId, context: Controlle
     cleanUp({ resource: name, node: nodeName(context.config, member), operation: "start_0" }, context);
 }
 
-/** What is still active keeps its history, so that it is not started elsewhere. */
+/**
+ * Marks the node as disconnected. Services that are still active keep their history, so that they are not started
+ * elsewhere.
+ */
 export function recordStop(name: string, epoch: number, context: ControllerContext): void {
   const cib = context.writer.working;
   const state = remoteState(cib, name);

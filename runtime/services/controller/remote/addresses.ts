@@ -1,4 +1,5 @@
-// Records the address at which each remote node is reached. It stays in use until the daemon answers at a new one.
+// Records the address at which each remote node is reached. If its configured address changes, the members keep using
+// the recorded one until the daemon answers at the new one.
 
 import { ADDRESS, formatAddress, keptAddress, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { isConnected, remoteState } from "../../remote/node-state.ts";
@@ -9,7 +10,10 @@ export class Addresses {
   /** By node: the configured address that the log has mentioned. */
   readonly #announced = new Map<string, string>();
 
-  /** Only if all members follow the record. The address of a replica changes with its container. */
+  /**
+   * Records the address of each connected node, and warns once if the configured one differs. The replicas of a bundle
+   * get no record, because their address changes with their container.
+   */
   reconcile(context: ControllerContext): void {
     for (const node of remoteNodes(context.writer.working).values()) {
       const { name, kind, server, port } = node;

@@ -1,4 +1,5 @@
-// Records that a member has attached to a remote node, with the history that it inherits.
+// Records that a member has attached to a remote node, and so has become its owner. The new owner inherits the node's
+// operation history if the daemon is the same; otherwise the daemon's start records are probed.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -30,7 +31,7 @@ import { setUnreached } from "./sessions.ts";
 
 type Attach = Extract<RemoteReport, { type: "remote-attached" }>;
 
-/** The session has outlasted a reboot that is not recorded yet. */
+/** Whether the node has rebooted during this session, and the status does not show that yet. */
 export function isNewBoot({ remote, incarnation, hasRebooted }: Attach, cib: Element): boolean {
   return hasRebooted === true && remoteState(cib, remote)?.attributes[INCARNATION] !== `${incarnation}`;
 }
@@ -55,15 +56,18 @@ export function recordAttach(report: Attach, member: NodeId, context: Controller
     [LOST]: null,
     [LAST_HEARD]: null,
   };
+
   const kept = isSameDaemon ? historiesOf(state) : [];
-  // Start records end with a boot. Services that were left running keep their attributes, such as promotion scores.
+  // A new daemon without start records runs nothing, so the node's attributes are deleted. If services were left
+  // running, they keep their attributes, such as promotion scores.
   const isFresh = isTakeover && !isSameDaemon && report.recorded.length === 0;
   const forgotten = isFresh ? forgetEdits(state, remote) : [];
   const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
-  // It was the former daemon that asked to leave.
+  // A request to shut down came from the former daemon, and does not apply to the new one.
   const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
   const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
   context.writer.writeForView([...edits, ...leftBehindEdits(remote, context)], undefined);
+
   setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
   if (isBooted) {
     // With the failure of its connection, the node would not be probed before its services start elsewhere.
@@ -76,7 +80,7 @@ export function recordAttach(report: Attach, member: NodeId, context: Controller
   context.replan(text);
 }
 
-/** A member that has left in maintenance keeps its history, but its connections have ended. */
+/** Deletes the connection's history on members that left in maintenance. It has ended with their process. */
 function leftBehindEdits(name: string, { writer: { working }, config }: ControllerContext): CibEdit[] {
   return config.nodes.flatMap(({ id }) => {
     const state = nodeState(working, `${id}`);
@@ -84,7 +88,7 @@ function leftBehindEdits(name: string, { writer: { working }, config }: Controll
   });
 }
 
-/** Another daemon has taken the place of one that was activating a resource, whose agent may still be at work. */
+/** Whether a new daemon has replaced one that was activating a resource. That resource's agent may still be running. */
 export function hasCrashedAtWork({ remote, incarnation, recorded }: Attach, cib: Element): boolean {
   const state = remoteState(cib, remote);
   if (state?.attributes[INCARNATION] === `${incarnation}` || recorded.length === 0) return false;
@@ -93,8 +97,8 @@ export function hasCrashedAtWork({ remote, incarnation, recorded }: Attach, cib:
 }
 
 /**
- * With `reconnect_interval`, the scheduler fences for any recorded break, even for one that the node has since returned
- * from. Fail counts stay.
+ * Deletes the recorded failures of a connection that is up again, except failed starts. With `reconnect_interval`, the
+ * scheduler would fence the node for them. Fail counts stay.
  */
 function pastBreakEdits(name: string, owner: NodeId, { writer, config }: ControllerContext): CibEdit[] {
   const cib = writer.working;
@@ -120,8 +124,9 @@ function inheritedEdit({ remote, recorded }: Attach, histories: readonly Element
 }
 
 /**
- * The new executor runs no monitors yet, and counts its results from the start. A failure that a monitor has seen end
- * goes with that monitor.
+ * Adapts a history to the executor of a new owner, which runs no monitors yet and numbers its calls from the start:
+ * removes the recurring monitors, and renumbers the other entries. A monitor's failure is removed too if a later
+ * monitor has succeeded, because only that success showed that the failure was over.
  */
 function withoutMonitors(history: Element): Element {
   const newest = (entries: readonly Element[]): number => Math.max(0, ...entries.map(callIdOf));

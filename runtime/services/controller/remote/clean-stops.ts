@@ -1,8 +1,20 @@
-// Keeps the state of a cleanly disconnected remote node in the configuration. The status is lost when all members exit,
-// and the node would then be fenced as one that was never seen.
+// Remembers in the configuration that a remote node was disconnected cleanly, and which services it has kept.
 //
-// The record is removed in the change that names the node's next owner, and no operation is sent before that is
-// committed (write-ahead.ts). So nothing has been started there while a record exists.
+// The node's <node_state> says the same, but the status is lost when all members exit. If the node were unreachable
+// after that, it would be fenced like one that was never seen. So the property `systole-disconnected-NAME`, the
+// "record", holds a copy. After each step, the coordinator of a primary view brings state and record into line:
+//
+//   the node, by its <node_state>             without a record    with a record
+//   ---------------------------------------   -----------------   ---------------------------------
+//   connected, or lost                        nothing             remove the record
+//   disconnected, empty or with services      create the record   update the record
+//   fenced                                    nothing             update the record: no services
+//   unknown, because the status was lost      nothing             restore the state from the record
+//   deleted, or a guest                       nothing             remove the record
+//
+// A record can be trusted because nothing is started on the node while the record exists: it is removed, at the latest,
+// in the change that names the node's next owner, and no operation is sent before that change is committed
+// (write-ahead.ts).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";
@@ -26,15 +38,16 @@ import { keptHistoryEdit, leftoversIn } from "../maintenance/left-running.ts";
 import { awaitDaemon } from "./absence.ts";
 import { DISCONNECTED } from "./sessions.ts";
 
-/** By node. */
+/** The text of each record, by the name of its node. */
 const recordedStopsIn = memoize((records: readonly SafetyRecord[]): ReadonlyMap<string, string | undefined> => {
   const stops = records.filter(({ kind }) => kind === REMOTE_STOP);
   return new Map(stops.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]));
 });
 
+/** The states for which a record is created. */
 const stoppedStates = nodeStatesWhere((state) => wasConnectedSinceFence(state) && isCleanlyDisconnected(state));
 
-/** Restores a lost state from its record, and otherwise makes the record follow the state. */
+/** Applies the table above to each node that has a record or needs one. */
 export function reconcileCleanStops(context: ControllerContext): void {
   const { writer, primary } = context;
   if (!primary) return;
@@ -44,9 +57,11 @@ export function reconcileCleanStops(context: ControllerContext): void {
   const nodes = remoteNodes(writer.working);
 
   for (const name of new Set([...records.keys(), ...stopped])) {
+    // False for a guest, and for a node whose connection was deleted.
     const isRemoteNode = nodes.get(name)?.kind === "remote";
     if (isRemoteNode && records.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
 
+    // Without a clean stop, the text is undefined, which removes the record.
     const stop = isRemoteNode ? cleanStopOf(writer.working, name, records.has(name)) : undefined;
     const text = stop && JSON.stringify(stop);
     if (text !== records.get(name))
@@ -54,15 +69,20 @@ export function reconcileCleanStops(context: ControllerContext): void {
   }
 }
 
+/** Whether the node is not connected, and its services are known: it has none, or they were left running on purpose. */
 function isCleanlyDisconnected(state: Element): boolean {
   return (isUnused(state) || LEFT_RUNNING in state.attributes) && !isLost(state);
 }
 
-/** A fence begins no record, so that a failover waits for no disk. */
+/**
+ * Whether a daemon has been attached, and the node was not fenced since. Only then is a record created. Creating it
+ * after a fence would make the failover wait for a configuration write on every member.
+ */
 function wasConnectedSinceFence({ attributes }: Element): boolean {
   return INCARNATION in attributes && attributes["node_fenced"] === "0";
 }
 
+/** The record that the node should have, if any. `isRecorded`: it has one already. */
 function cleanStopOf(cib: Element, name: string, isRecorded: boolean): RemoteStop | undefined {
   const state = remoteState(cib, name);
   if (state === undefined || !isCleanlyDisconnected(state) || !(isRecorded || wasConnectedSinceFence(state)))
@@ -70,11 +90,15 @@ function cleanStopOf(cib: Element, name: string, isRecorded: boolean): RemoteSto
 
   const { agents: active, promoted } = leftoversIn(state);
   const agents = [...active, ...unobservedOn(cib, name)];
-  // An empty node gets one attempt to connect anyway, because its failure fences nothing.
+  // `shutdown` means that the daemon has stopped too. A node with services then waits until the daemon answers, because
+  // a failed attempt to connect would get it fenced. For an empty node, such an attempt is harmless.
   const awaitsDaemon = agents.length > 0 && transientAttribute(cib, name, "shutdown") !== undefined;
   return { era: erasOf(cib).at(-1) ?? "", agents, promoted, awaitsDaemon };
 }
 
+/**
+ * Rebuilds a lost <node_state> from the record, with a history for each service. A record of another era is ignored.
+ */
 function restoreState(name: string, context: ControllerContext): void {
   const { writer } = context;
   const stop = remoteStopOf(writer.working, name);

@@ -1,8 +1,9 @@
-// Decides which members may keep or get each remote node, and when it is lost. It acts between plans and during them.
+// Decides which members may keep or get each remote node, and when the node is lost. It runs on its own timer, whatever
+// the transition waits for. docs/internals/remote-nodes.md explains owners, epochs and sessions.
 //
-// When an owner reports a silence, or a member is slow to attach, all members search for the node. If one that the
-// constraints allow reaches it, the node is taken from those that do not. If none does for the detection time, it is
-// lost. reports.ts and results.ts supply the evidence.
+// When an owner reports that its node is silent, or a member is slow to attach, a search begins: all members dial the
+// node. If a member that the constraints allow reaches it, the node is taken from the members that do not. If none
+// reaches it within the detection time, the node is lost. reports.ts and results.ts supply the evidence.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -31,10 +32,13 @@ import { endSession, liveOwner, sendToSession, setUnreached, updateState } from 
 
 /** Between two checks while something is undecided. */
 const CHECK_INTERVAL_MS = 250;
-/** For an attempt whose failure fences nothing, but which a plan waits for. It allows for two lost packets. */
+/**
+ * The limit for an attempt whose failure gets no node fenced, but which a plan waits for. It allows for two lost
+ * packets.
+ */
 const MAX_OPTIONAL_ATTEMPT_MS = 5000;
 
-/** A start or arrival of a connection that is in progress. */
+/** A member's attempt to attach: a pending start or migrate_from of the connection. */
 interface Attempt extends Session {
   readonly member: NodeId;
   readonly sinceMs: number;
@@ -43,7 +47,7 @@ interface Attempt extends Session {
 export class Ownership {
   readonly #pending: PendingOperations;
   readonly #addresses = new Addresses();
-  /** Those of the last plan, by node. */
+  /** By node, from the last plan: the members that may own the node, and its detection time. */
   #terms: ReadonlyMap<string, OwnershipTerms> = new Map();
   readonly #searches = new Map<string, Search>();
   /** When each node that was in use lost its owner. A search may begin much later. */
@@ -65,7 +69,7 @@ export class Ownership {
     if (terms.length > 0) this.#checkAtMs = nowMs;
   }
 
-  /** The count rests while a view forms. */
+  /** Stops the clocks of all searches, because a view is forming. */
   pauseSearches(nowMs: number): void {
     for (const search of this.#searches.values()) search.step(undefined, nowMs);
   }
@@ -93,7 +97,10 @@ export class Ownership {
     this.#checkAtMs = nowMs;
   }
 
-  /** `isInformed`: no report is being held back. */
+  /**
+   * Checks each node, if that is due. `isInformed` is false while reports are held for a background plan. Nothing is
+   * decided then, because an answer of the node may be among them.
+   */
   advance(context: ControllerContext, isInformed: boolean): void {
     if ((this.#checkAtMs ?? Number.POSITIVE_INFINITY) > context.nowMs) return;
 
@@ -113,7 +120,7 @@ export class Ownership {
       this.#noteAbsence(name, attempt, context);
     }
 
-    // Repeated, because the order may arrive before the operation has begun.
+    // Abort the revoked attempts. The order is repeated, because it may arrive before the operation has begun.
     for (const { remote, epoch, member } of attempts) {
       const isRevoked =
         epoch < issuedEpoch(context.writer.working, remote) && liveOwner(remote, context)?.epoch !== epoch;
@@ -151,11 +158,14 @@ export class Ownership {
     return search;
   }
 
+  /**
+   * Gives up when the time of the search is over, or takes the node from the present member if another one reaches it.
+   */
   #decide(terms: OwnershipTerms, search: Search, attempt: Attempt | undefined, context: ControllerContext): void {
     const { node: name, members } = terms;
     const owner = liveOwner(name, context);
     if (search.remainingMs === 0) {
-      // The failure of whoever is trying tells the reason, and may show that only the key is missing.
+      // Make the member that is trying fail. Its result gives the reason, and may show that only the key is missing.
       if (owner !== undefined)
         sendToSession({ remote: name, epoch: owner.epoch }, owner.member, { type: "give-up" }, context);
       else if (attempt !== undefined) revoke(name, context);
@@ -173,7 +183,7 @@ export class Ownership {
     search.step(undefined, context.nowMs);
   }
 
-  /** The node stays with its owner if the target of a move does not reach it. */
+  /** Ends a move whose target has not attached in time. The node stays with its owner. */
   #limitMove(
     { node: name, detectionMs }: OwnershipTerms,
     { epoch, sinceMs }: Attempt,
@@ -184,6 +194,7 @@ export class Ownership {
     if (owner !== undefined && owner.epoch !== epoch && isOverdue) revoke(name, context);
   }
 
+  /** Tracks whether the node is unresponsive, and since when it has had no owner. */
   #noteAbsence(name: string, attempt: Attempt | undefined, context: ControllerContext): void {
     const { writer, nowMs } = context;
     const state = remoteState(writer.working, name);
@@ -195,6 +206,7 @@ export class Ownership {
     else if (!this.#ownerlessSinceMs.has(name)) this.#ownerlessSinceMs.set(name, nowMs);
   }
 
+  /** Marks the node as lost, and ends its search and any attempt. */
   lose(name: string, reason: string, context: ControllerContext, before?: Element): void {
     const sinceMs = earliest(this.#searches.get(name)?.heardMs, this.#ownerlessSinceMs.get(name));
     const heardMs = isSeen(context.writer.working, name) ? sinceMs : undefined;
@@ -225,13 +237,13 @@ export class Ownership {
   }
 }
 
-/** Outdates the attempt in progress. */
+/** Issues a new epoch, which outdates the attempt in progress. */
 function revoke(name: string, context: ControllerContext): void {
   const epoch = Math.max(issuedEpoch(context.writer.working, name) + 1, Math.floor(context.epochMs));
   context.writer.write([stateEdit(name, { [ISSUED_EPOCH]: `${epoch}` })]);
 }
 
-/** Its daemon has shut down, and its machine runs on. */
+/** Whether a guest's daemon has shut down, although its virtual machine or container still runs. */
 function isGuestRebooting({ node, isRestartable }: OwnershipTerms, cib: Element): boolean {
   return isRestartable && transientAttribute(cib, node, "shutdown") !== undefined;
 }

@@ -1,5 +1,6 @@
-// The pseudo actions that change the status: the fence of a guest, which the stop of its host has done, and the record
-// of maintenance.
+// Records the two pseudo actions that change the state of a remote node. A pseudo action calls no agent. One stands for
+// the fence of a guest, which the stop of its virtual machine or container has done. The other notes which remote nodes
+// are in maintenance.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";

@@ -1,4 +1,5 @@
-// Handles what the members report about their sessions and dials.
+// Handles what the members report about remote nodes: that they have attached to one, have lost it, or have reached its
+// daemon. A report names its session by the epoch, which tells the present owner from a former one.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import { LOST } from "../../../model/cib/remote-nodes.ts";
@@ -38,7 +39,7 @@ export function handleReport(
       attached(ownership, report, from, context);
       break;
     case "remote-superseded":
-      // An epoch that no coordinator remembers: the status was lost, and the clock is behind.
+      // The daemon knows a higher epoch than was issued: the status was lost, and the clock is behind.
       if (report.laterEpoch > issuedEpoch(cib, remote))
         context.writer.write([stateEdit(remote, { [ISSUED_EPOCH]: `${report.laterEpoch}` })]);
       endSession(report, from, context);
@@ -48,7 +49,7 @@ export function handleReport(
       break;
     case "remote-lost":
       if (!isOwner) endSession(report, from, context);
-      // Otherwise the failure of the monitor follows, with its policy.
+      // If the connection has a recurring monitor, its failure follows, and its on-fail decides.
       else if (!historyOf(cib, `${from}`, remote)?.children.some(isRecurring))
         ownership.lose(remote, report.reason, context);
       break;
@@ -57,6 +58,7 @@ export function handleReport(
       else endSession(report, from, context);
       break;
     case "remote-answers":
+      /** Handles a member's report that the daemon has answered its dial. */
       answered(ownership, report, from, context);
       break;
     case "remote-moved":
@@ -88,7 +90,10 @@ function attached(
   }
 }
 
-/** Ends the session. Behind an unmanaged connection no probe can follow, so the history stays and holds the services. */
+/**
+ * Ends the session of a node that has rebooted, and records that it runs nothing. If the connection is unmanaged, no
+ * probe can follow, so the history stays and keeps the services from starting elsewhere.
+ */
 function rebooted(ownership: Ownership, session: Session, owner: NodeId, context: ControllerContext): void {
   const { remote } = session;
   ownership.endSearch(remote, context);
@@ -101,6 +106,7 @@ function rebooted(ownership: Ownership, session: Session, owner: NodeId, context
   }
 }
 
+/** Begins the search for a node whose owner hears nothing from it. */
 function silent(
   ownership: Ownership,
   { remote, silentMs, allowedMs }: Extract<RemoteReport, { type: "remote-silent" }>,
@@ -117,14 +123,16 @@ function answered(ownership: Ownership, { remote, epoch }: Session, member: Node
   const search = ownership.searchOf(remote);
   const { members = [], isManaged = true, isRestartable = false } = ownership.termsOf(remote) ?? {};
   const marked = unreachedBy(remoteState(context.writer.working, remote));
-  // A search lifts marks only while a member tries, and none may if all are marked.
+  // A search updates the list of unreached members only while one member tries to attach. If all allowed members are on
+  // that list, none tries, so this member is taken off it here.
   const isStalled = members.length > 0 && members.every((id) => marked.includes(id));
   if (search === undefined || isStalled) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
   if (members.includes(member) || !isManaged) search?.answered(member, !isManaged, context.nowMs);
 
   if (epoch !== issuedEpoch(context.writer.working, remote)) return;
 
-  // An owner finds out by itself, and a fence that has begun is completed.
+  // The node stays lost if it has an owner, which notices the return itself, or if its fence has begun. A guest that
+  // can be restarted counts as being fenced.
   const isFenced = isRestartable || context.isFencingRemote(remote);
   const mayReturn = liveOwner(remote, context) === undefined && !isFenced;
   if (mayReturn && updateState(remote, LOST, undefined, context)) context.replan(`${remote} answers again`);

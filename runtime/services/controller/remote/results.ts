@@ -1,5 +1,7 @@
-// Judges the results of a connection's operations. They only carry out what ownership.ts decides, so a failure counts
-// only where that agrees.
+// Decides whether the result of an operation on a remote node's connection is recorded, and what follows from it.
+//
+// These operations only carry out what ownership.ts decides. If n1 fails to attach while n2 may still reach the node,
+// recording that failure would get a healthy node fenced. So a failure counts only where ownership.ts agrees.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
@@ -14,7 +16,10 @@ import { awaitDaemon, recordReturn, recordStop } from "./absence.ts";
 import type { Ownership } from "./ownership.ts";
 import { endSession, liveOwner, reprobe, setUnreached } from "./sessions.ts";
 
-/** Returns true for a result that is not to be recorded: it shows no more than that its member lacks the node. */
+/**
+ * Returns true if a result only shows that its member does not own the node, and so is not to be recorded. The
+ * connection is then probed again on that member.
+ */
 export function dismissResult(ownership: Ownership, result: OperationResult, context: ControllerContext): boolean {
   const { node: member, operation } = result;
   const { action, resource, intervalMs, meta } = operation;
@@ -23,7 +28,7 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
   const { id: name } = resource;
   const owner = liveOwner(name, context);
   if (action === "monitor" && result.rc === OCF.notRunning) {
-    // The scheduler still needs a failure from before.
+    // A connection that had failed before is not probed again, because the scheduler still needs that failure.
     const cib = context.writer.working;
     const history = historyOf(cib, `${member}`, name);
     const hasFailed = history !== undefined && isActive(history) && !isHealthyOn(cib, `${member}`, name);
@@ -60,7 +65,7 @@ function belongsInHistory(ownership: Ownership, result: OperationResult, context
   return !isRevoked && remoteNodes(context.writer.working).get(resource.id)?.kind !== "remote";
 }
 
-/** Call after a result is written. `before`: the CIB without it. */
+/** Updates the node's state after a result of its connection was written. `before`: the CIB without that result. */
 export function followResult(
   ownership: Ownership,
   result: OperationResult,
@@ -79,7 +84,9 @@ export function followResult(
   else if (intervalMs > 0) recordReturn(resource.id, context);
 }
 
-/** An attempt has failed. A missing key says nothing about the node. */
+/**
+ * Handles a failed attempt to attach. Only a generic error means that the node is unreachable; a missing key does not.
+ */
 function attemptFailed(
   ownership: Ownership,
   { operation, rc, reason }: OperationResult,

@@ -1,28 +1,33 @@
-// The search for one silent remote node: how long members have tried in vain, and which of them have reached it.
+// The search for one silent remote node. All members dial the node, and one at a time, the "present member", owns it or
+// tries to attach. The search counts the time of these tries, and remembers which members the daemon has answered.
+// ownership.ts draws the conclusions.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import { MAX_PING_INTERVAL_MS } from "../../remote/link.ts";
 
-/** The time of a member to attach, once the daemon is known to answer. */
+/** The time that a member gets to attach, once the daemon is known to answer. */
 export const ATTACH_MS = 1000;
-/** What is left at least to a member that has just begun, and to the others after a late report. */
+/** The least time that remains for a member that begins to try, and for the others after an owner's late report. */
 const MIN_CHANCE_MS = 500;
-/** A member that reaches the node says so twice a second. */
+/** How long an answer counts. A member that reaches the node reports that twice a second. */
 const ANSWER_VALID_MS = 2000;
-/** A longer time between two steps is a stall of the coordinator, in which it could receive no answer. */
+/**
+ * The most that one step adds to the count. A longer gap is a stall of the coordinator, which then heard no answers.
+ */
 const MAX_STEP_MS = 1000;
 
 export class Search {
+  /** The node is lost when the count reaches this. */
   readonly allowedMs: number;
   /** The last sign of life, or else the begin of the search. */
   readonly heardMs: number;
   /** It began with an owner's report, and not with an announced restart. */
   isUnannounced = false;
   #countedMs: number;
-  /** Undefined while nobody tries. */
+  /** The time of the last step. Undefined while nobody tries. */
   #steppedMs: number | undefined;
   #member: NodeId | undefined;
-  /** Of the present member. */
+  /** How long the present member has tried. */
   #triedMs = 0;
   /** The time of each member's last answer. */
   readonly #answers = new Map<NodeId, number>();
@@ -41,20 +46,20 @@ export class Search {
   }
 
   /**
-   * An owner repeats its report in each view. If the `record` has counted about as long, the other members have had
-   * their chance.
+   * Continues the search in `record`, because an owner repeats its report in each view. If the record has counted about
+   * as long as the owner, the other members have had their chance, and get no extra time.
    */
   resume(owner: NodeId, record: string | undefined): void {
     const earlier = Search.parse(record, 0);
     if (earlier !== undefined && earlier.#countedMs + 2 * MIN_CHANCE_MS >= this.#countedMs) this.#member = owner;
   }
 
-  /** In coarse steps, because each change is a commit. */
+  /** The value of `systole-silence`. It advances in coarse steps, because each change is a commit. */
   get record(): string {
     return `${Math.floor(this.#countedMs / MIN_CHANCE_MS) * MIN_CHANCE_MS} ${Math.round(this.allowedMs)}`;
   }
 
-  /** An ordinary handshake is over by now. */
+  /** Whether all members should dial: an ordinary handshake would be over by now, or one of them has had an answer. */
   get needsHelp(): boolean {
     return this.#answers.size > 0 || this.#countedMs >= Math.min(ATTACH_MS, this.allowedMs / 4);
   }
@@ -63,7 +68,7 @@ export class Search {
     return Math.max(0, Math.ceil(this.allowedMs - this.#countedMs));
   }
 
-  /** `member` is the one that tries from now on, if any. */
+  /** Counts the time since the last step. `member` is the one that tries from now on, if any. */
   step(member: NodeId | undefined, nowMs: number): void {
     const elapsedMs = Math.min(nowMs - (this.#steppedMs ?? nowMs), MAX_STEP_MS);
     this.#countedMs = Math.min(this.#countedMs + elapsedMs, this.allowedMs);
@@ -77,8 +82,9 @@ export class Search {
   }
 
   /**
-   * A daemon may complete handshakes and do nothing else, so only the first answer restarts the count, unless no member
-   * is allowed to put it to the test.
+   * Notes that the daemon has answered a member. Only the first answer restarts the count, because a hung daemon may
+   * complete handshakes and do nothing else. `isUntestable`: no member may attach to find out, so every answer restarts
+   * it.
    */
   answered(member: NodeId, isUntestable: boolean, nowMs: number): void {
     if (this.#answers.size === 0) this.#triedMs = 0;
@@ -90,7 +96,9 @@ export class Search {
     return nowMs - (this.#answers.get(member) ?? Number.NEGATIVE_INFINITY) <= ANSWER_VALID_MS;
   }
 
-  /** The present member has had its chance against one that reaches the node. That is longer if it does so too. */
+  /**
+   * Whether the present member has tried long enough to be replaced. It gets longer if the daemon has answered it too.
+   */
   isTurnOver(nowMs: number): boolean {
     const isOutdone = this.#member !== undefined && !this.reaches(this.#member, nowMs);
     return this.#triedMs >= (isOutdone ? Math.min(ATTACH_MS, this.allowedMs / 4) : this.allowedMs / 2);

@@ -1,5 +1,5 @@
-// The coordinator's record of who owns each remote node. It is in the status, so the next coordinator goes on
-// from there.
+// Reads and writes who owns each remote node. A session is one member's ownership, and is identified by its epoch. The
+// record is in the status, so the next coordinator continues from it.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -25,11 +25,12 @@ import { type ControllerContext, nodeName } from "../effects.ts";
 import { isHealthyOn } from "../status/history.ts";
 import { forgetResourceEdits } from "../status/results.ts";
 
+/** The <node_state> attributes of a remote node that is not connected and runs nothing. */
 export const DISCONNECTED = { in_ccm: "false", expected: "down", [OWNER]: null, [LEFT_RUNNING]: null } as const;
 
 /**
- * The epoch for a new connection, and the edit that must be committed before it is used. The clock covers a status that
- * was lost.
+ * The epoch for a new connection, and the edit that must be committed before it is used. An epoch is never less than
+ * the wall clock, so that it still grows after the status was lost.
  */
 export function nextEpoch(name: string, { writer, epochMs }: ControllerContext): { epoch: number; edit: CibEdit } {
   const epoch = Math.max(issuedEpoch(writer.working, name) + 1, Math.floor(epochMs));
@@ -59,7 +60,7 @@ export function updateState(
   return true;
 }
 
-/** `isUnreached` gets each member, and whether it is marked now. */
+/** Updates the list of members that do not reach the node. `isUnreached` is told whether a member is listed now. */
 export function setUnreached(
   name: string,
   context: ControllerContext,
@@ -91,18 +92,18 @@ export function reprobe(name: string, member: NodeId, context: ControllerContext
   context.replan(`the connection of ${name} is checked again on ${nodeName(context.config, member)}`);
 }
 
-/** Undefined unless the owner is still a member. */
+/** The node's owner, if that incarnation is still a member. */
 export function liveOwner(name: string, { writer, incarnationOf }: ControllerContext): RemoteOwner | undefined {
   const owner = ownerOf(writer.working, name);
   return owner !== undefined && incarnationOf(owner.member) === owner.incarnation ? owner : undefined;
 }
 
-/** Undefined unless the node is connected, and its owner is still a member. */
+/** The epoch of the node's owner, if the node is connected and that owner is still a member. */
 export function sessionEpoch(name: string, context: ControllerContext): number | undefined {
   return isConnected(remoteState(context.writer.working, name)) ? liveOwner(name, context)?.epoch : undefined;
 }
 
-/** The executor of a remote node is reached through the member that owns it. */
+/** Sends an order to a member's executor, or to that of a remote node on its owner. */
 export function sendOrder(to: NodeKey, order: ExecutorOrder, context: ControllerContext): void {
   if (typeof to !== "string") {
     context.emit({ type: "send", to, message: order });

@@ -10,7 +10,7 @@ const GRACE_MS = 10_000;
 
 export class TakeoverGrace {
   #untilMs: number | undefined;
-  /** Members that have left or are off cannot form another partition. */
+  /** Some absent member has neither left nor been fenced, and so may be part of a majority. */
   #mayBeOutvoted = false;
 
   setQuorumState({ established, primary, missing }: QuorumState, nowMs: number): void {

@@ -38,7 +38,7 @@ export class UnconnectedNodes {
     }
   }
 
-  /** The nodes whose probes are not worth the wait. */
+  /** The nodes whose probes the plan does not wait for, in the order in which their connections start. */
   skippable(cib: Element): string[] {
     const candidates = new Set([...this.#pending.unresponsive, ...guestsAmong(remoteNodes(cib))]);
     return [...candidates]
@@ -47,8 +47,8 @@ export class UnconnectedNodes {
   }
 
   /**
-   * Where probes are disabled, only its start records tell what runs on a node, so an activation waits for them. What a
-   * connection waits for does not wait in turn.
+   * Whether an activation must wait for the start records of an unconnected node. Where probes are disabled, only these
+   * records tell what runs there. An action that the connection itself waits for is not held, which would deadlock.
    */
   holdBack({ id, primitive }: GraphAction, context: ControllerContext): boolean {
     if (primitive === undefined || primitive.class === "stonith" || isConnection(primitive)) return false;
@@ -56,7 +56,7 @@ export class UnconnectedNodes {
 
     const cib = context.writer.working;
     const mayHide = (node: string) => isUnreported(node, cib) && this.#mayRun(baseId(primitive.id), node, cib);
-    // An earlier plan may have begun it.
+    // An earlier plan may have begun to start the connection.
     const starting = this.#pending.all.map(({ operation }) => operation).filter(({ action }) => action === "start");
     if (starting.some(({ resource }) => isConnection(resource) && mayHide(resource.id))) return true;
 
@@ -66,7 +66,10 @@ export class UnconnectedNodes {
     return nodes.some(mayHide) && !planned.some(([, start]) => this.#run.dependsOn(start, id));
   }
 
-  /** A node that answers promptly is always asked, because the configuration may be newer than its services. */
+  /**
+   * Whether the resource may be running on the node. For a node that answers promptly, the constraints are not
+   * consulted, because its services may have been started before they changed.
+   */
   #mayRun(resource: string, node: string, cib: Element): boolean {
     if (this.#isSkippable(node, cib)) return false;
     if (!this.#pending.unresponsive.has(node)) return true;
@@ -74,7 +77,7 @@ export class UnconnectedNodes {
     return this.#run.graph.ownerships?.find((terms) => terms.node === node)?.mayRun?.includes(resource) ?? true;
   }
 
-  /** The cluster has started nothing on the node since it was empty, and it will not answer soon. */
+  /** Whether the cluster has started nothing on the node since it was empty, and the node will not answer soon. */
   #isSkippable(node: string, cib: Element): boolean {
     const state = remoteState(cib, node);
     if (state?.attributes["expected"] === "member") return false;
@@ -95,7 +98,7 @@ function isUnreported(node: string, cib: Element): boolean {
   return !isSeen(cib, node) || unobservedOn(cib, node).length > 0;
 }
 
-/** The cluster has started this machine, and not found it running. */
+/** Whether the cluster has started this guest's machine itself, instead of finding it running. */
 function wasBooted(host: string, cib: Element): boolean {
   const histories = nodeStates(cib)
     .flatMap((state) => historyOf(cib, idOf(state), host) ?? [])

@@ -1,7 +1,8 @@
-// Sends an operation to its node, after committing what must outlast the coordinator and the owner of a remote node.
+// Sends operations to members and remote nodes. Before a resource is activated on a remote node, a pending entry is
+// committed; before a connection is started, its new epoch is.
 //
-// A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner
-// dies, so the status has to know.
+// A member needs no such entry: it tells each new coordinator what it is starting, or else is fenced. But if the owner
+// of a remote node dies with the coordinator, only the status can tell the next coordinator what was under way.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
@@ -17,10 +18,7 @@ import { forgetResourceEdits } from "../status/results.ts";
 import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
 import { nextEpoch } from "./sessions.ts";
 
-/**
- * False while the commit that the operation needs is impossible, while that of the node's owner is outstanding,
- * while another owner is expected, or while the node is silent.
- */
+/** Whether the operation may be sent now. If not, the engine tries again after the next input. */
 export function canSend(
   operation: Operation,
   { id }: ExecutorNode,
@@ -28,7 +26,9 @@ export function canSend(
   context: ControllerContext,
 ): boolean {
   const isRemote = typeof id === "string";
+  // The majority may be about to take over the node with its services (takeover-grace.ts).
   if (isRemote && context.awaitsTakeover && operation.action !== "monitor") return false;
+  // Only a primary view issues an epoch, or activates a resource on a remote node.
   if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
 
   // The fence's result would be taken to cover what is started over the new connection.
@@ -38,10 +38,11 @@ export function canSend(
   if (operation.action === "stop" && isConnection(operation.resource) && all.isProbing(operation.resource.id))
     return false;
 
-  // It would escape the batch-limit.
+  // The node is silent. Its operations do not count against batch-limit, so they would pile up without a bound.
   if (isRemote && remoteState(context.writer.working, id)?.attributes[SILENCE] !== undefined) return false;
 
-  // That commit may erase the node's attributes, which must not include those of this operation.
+  // Wait until the node's owner is committed. That change may erase the node's attributes, and must not erase those
+  // that this operation sets.
   return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);
 }
 
@@ -52,11 +53,12 @@ export function sendOperation(pending: PendingOperation, all: PendingOperations,
     if (all.has(operation.transitionKey)) context.send(pending.node, { type: "operation", operation });
   };
 
-  // A report is dropped at a view change, and so is an operation that its node does not know.
+  // If the view changes first, the edits are dropped. So is the operation, because its node does not report it.
   if (edits.length > 0) context.writer.writeForView(edits, send);
   else send();
 }
 
+/** The operation as it is sent, and the edits that must be committed first. */
 function prepare(
   { operation, node, incarnation }: PendingOperation,
   context: ControllerContext,

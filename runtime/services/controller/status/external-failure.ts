@@ -1,4 +1,5 @@
-// Status edits for a failure that no operation has found, so that the cluster recovers the resource.
+// Status edits for a failure that is reported from outside, not found by an operation. The cluster then recovers the
+// resource as after any other failure.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";

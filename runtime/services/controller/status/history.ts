@@ -34,12 +34,14 @@ export function lastCallId(cib: Element, nodeId: string, resource: string): numb
   return Math.max(0, ...(historyOf(cib, nodeId, resource)?.children ?? []).map(callIdOf));
 }
 
-/** Excludes fence devices, which run nowhere. */
+/**
+ * The resources that may be running on the node, by its history. Fence devices are excluded, because they run nowhere.
+ */
 export function activeResources(cib: Element, nodeId: string): string[] {
   return historiesOf(nodeState(cib, nodeId)).filter(isActive).map(idOf);
 }
 
-/** Those of them that count as active only because their probe has failed. */
+/** The resources that count as active on the node only because their probe has failed. */
 export function unreadableResources(cib: Element, nodeId: string): string[] {
   const isOnlyProbed = ({ children }: Element) => children.find(isLastOperation)?.attributes[PROGRESS] === "probe";
   return historiesOf(nodeState(cib, nodeId)).filter(isActive).filter(isOnlyProbed).map(idOf);
@@ -60,7 +62,7 @@ export function isPromoted(history: Element | undefined): boolean {
   return promoted;
 }
 
-/** It is active, and its latest operation has not failed. */
+/** Whether the resource is active on the node, and its latest operation has succeeded. */
 export function isHealthyOn(cib: Element, nodeId: string, resource: string): boolean {
   const history = historyOf(cib, nodeId, resource);
   if (history === undefined || !isActive(history)) return false;
@@ -90,7 +92,7 @@ export function isActive(history: Element): boolean {
   return active;
 }
 
-/** False for a late result of a cancelled monitor. */
+/** Whether the history has an entry for the result's operation. It has none for a monitor that was cancelled. */
 export function knowsOperation(cib: Element, result: OperationResult): boolean {
   const history = historyOf(cib, `${result.node}`, result.operation.resource.id);
   const key = result.operation.transitionKey;

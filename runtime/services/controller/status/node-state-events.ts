@@ -1,4 +1,4 @@
-// The event for a change of a member's state.
+// The log events for a member that comes online, restarts, is lost or leaves.
 
 import type { View } from "../../../kernel/membership/view.ts";
 import { RESTART_FAULTS, type Restart } from "../../../model/fencing/restarts.ts";
@@ -33,7 +33,7 @@ export function nodeStateEvent(
   return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };
 }
 
-/** For a member that is admitted after a crash. */
+/** The event for a member that is admitted and probed after a crash. */
 export function restartEvent({ name }: ConfiguredNode, restart: Restart): UntimedEvent {
   const next = restart.stage === "waiting" ? "Its fence has to wait, so its" : "Its";
   const text = `${name} ${formatRestart(restart)}. ${next} resources are probed`;

@@ -40,8 +40,9 @@ export interface NodeStateUpdate {
 }
 
 /**
- * `fenced` is the node's last incarnation confirmed off. `unfenced` is an earlier one that is unaccounted for, whether
- * or not a later one is present.
+ * The edits that bring a node's <node_state> into line with the view. `fenced` is its last incarnation that was
+ * confirmed off. `unfenced` is an incarnation that must be fenced before the node runs resources, even if a later one
+ * is a member.
  */
 export function nodeStateUpdate(
   cib: Element,
@@ -57,6 +58,8 @@ export function nodeStateUpdate(
   if (member !== undefined && !isFenced && unfenced === undefined) return memberUpdate(state, node, member.incarnation);
   if (state === undefined) return { edits: [] };
   if (member !== undefined && !isFenced) return uncleanUpdate(cib, state, node, unfenced);
+
+  // The node is absent, or was confirmed off.
   const incarnation = unfenced ?? Number(state.attributes[INCARNATION] ?? 0);
   if (isDown(state)) return { edits: endedEdits(cib, state, `${node.id}`) };
   if (isOff(quorumState, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
@@ -82,10 +85,11 @@ function isRecordedOnline(state: Element, node: ConfiguredNode, expected: string
 function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnation: Incarnation): NodeStateUpdate {
   const id = `${node.id}`;
   const sameIncarnation = state !== undefined && state.attributes[INCARNATION] === `${incarnation}`;
-  // A member expected "down" has been released and is leaving.
+  // A member that has the permission to leave keeps it.
   const expected = sameIncarnation && isLeaving(state) ? "down" : "member";
   // Fast path: this runs after every step.
   if (sameIncarnation && isRecordedOnline(state, node, expected)) return NOTHING_CHANGES;
+
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
   // A restarted member that was not admitted at once keeps the start records that it has reported.
   const isOwnReport = sameIncarnation || restartIn(state)?.incarnation === incarnation;
@@ -96,7 +100,7 @@ function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnat
   return { edits, became: restarted ? "restarted" : "online" };
 }
 
-/** Still a member, but released to leave. */
+/** Whether the node is still a member, but has the coordinator's permission to leave. */
 export function isLeaving(state: Element | undefined): boolean {
   return state?.attributes["expected"] === "down" && state.attributes["in_ccm"] === "true";
 }
@@ -113,7 +117,9 @@ export function busyNodes(graph: TransitionGraph): ReadonlySet<string | undefine
   return new Set(ending.map(({ action }) => action.nodeId));
 }
 
-/** Revokes the release of a node that left maintenance before leaving: it must stop its services first. */
+/**
+ * Withdraws the permission to leave from nodes on which the plan stops something, as when their maintenance has ended.
+ */
 export function stayEdits(graph: TransitionGraph, cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
   const busy = busyNodes(graph);
   return nodes
@@ -121,11 +127,12 @@ export function stayEdits(graph: TransitionGraph, cib: Element, nodes: readonly 
     .map(({ id }) => ({ edit: "set", path: nodeStatePath(`${id}`), attributes: { expected: "member" } }));
 }
 
+/** Whether the node has left cleanly or was fenced. */
 export function isDown(state: Element): boolean {
   return state.attributes["in_ccm"] === "false" && state.attributes["expected"] === "down";
 }
 
-/** Only this incarnation's own leave counts. */
+/** Whether this very incarnation has left cleanly. The leave of a later one says nothing about its services. */
 function hasLeft(quorumState: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
   const left = quorumState.view.departures.some(
     (departure) => departure.id === id && departure.cause === "left" && departure.incarnation === incarnation,
@@ -134,7 +141,7 @@ function hasLeft(quorumState: QuorumState, id: NodeId, incarnation: Incarnation)
   return left || quorumState.missing.some((member) => isThis(member) && member.account === "left");
 }
 
-/** A fence also ends all earlier incarnations. */
+/** Whether this incarnation or a later one was fenced. A fence also ends all earlier incarnations. */
 function isOff(quorumState: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
   return quorumState.missing.some(
     (member) => member.id === id && member.account === "fenced" && member.incarnation >= incarnation,
@@ -162,10 +169,10 @@ function uncleanUpdate(
   };
 }
 
-/** The state of a lost node is examined again after each result of its failover. */
+/** A cache, because the state of a lost node is examined again after each result of its failover. */
 const statesWithoutLocks = new WeakSet<Element>();
 
-/** A shutdown that ends in a crash locks nothing, and without fencing nothing else would remove its locks. */
+/** Removes the shutdown locks of a node that has crashed during its shutdown. Without fencing, nothing else would. */
 function unlockEdits(state: Element, id: string): CibEdit[] {
   const locked = statesWithoutLocks.has(state) ? [] : historiesOf(state).filter(isLocked);
   if (locked.length === 0) statesWithoutLocks.add(state);
@@ -176,8 +183,8 @@ function unlockEdits(state: Element, id: string): CibEdit[] {
 }
 
 /**
- * These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before
- * that, or somebody else set them.
+ * The attributes that are removed from a lost node. With them, the scheduler would treat it as shut down or fenced,
+ * although it may have been lost before it had stopped its services.
  */
 const SHUTDOWN_ATTRIBUTES = ["shutdown", "terminate"];
 
@@ -222,6 +229,7 @@ export function forgetEdits(state: Element | undefined, id: string): CibEdit[] {
   return parts.map((part) => ({ edit: "delete", path: [...nodeStatePath(id), stepOf(part)] }));
 }
 
+/** The node of this name in the CIB's <nodes>. */
 export function listedNode(cib: Element, name: string): ConfiguredNode | undefined {
   const id = Number(listedAs(cib, name)?.attributes["id"]);
   return Number.isInteger(id) ? { id, name } : undefined;

@@ -3,13 +3,13 @@
 import type { Incarnation } from "../../../kernel/membership/view.ts";
 import type { NodeKey } from "../../operation.ts";
 
-/** Results arrive in call id order, so the oldest can be evicted. */
+/** The number of call ids that are remembered for a node. Results arrive in order, so the oldest id is evicted. */
 export const MAX_SEEN_PER_NODE = 16_384;
 
 export class RecordedResults {
   readonly #nodes = new Map<NodeKey, { readonly incarnation: Incarnation; readonly calls: Map<number, boolean> }>();
 
-  /** Returns the result's state, and records it if it is new. */
+  /** Remembers a result. Returns "new" the first time, then "taken" until it is committed, and "noted" afterwards. */
   check(node: NodeKey, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
     let entry = this.#nodes.get(node);
     if (entry?.incarnation !== incarnation) {

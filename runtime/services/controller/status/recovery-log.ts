@@ -1,7 +1,7 @@
-// Reports as events which resources a fault took down, and when the cluster had done all it could. Nodes of earlier
-// releases derive incidents from them.
+// Logs events that tell which resources a fault took down, and when the cluster had finished its recovery. Nodes of
+// earlier releases derive their incidents from these events.
 //
-// A lost node costs at most two events, whatever it ran. Without a fault, nothing is recorded.
+// A lost node causes at most two events, whatever it ran. Without a fault, nothing is logged.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -37,14 +37,14 @@ interface Outage {
 export class RecoveryLog {
   /** By node and resource: migrate_to has failed, and the next result tells whether that is an outage. */
   readonly #inDoubt = new Set<string>();
-  /** Recorded as down. */
+  /** The resources that were logged as down, each with the role that it has lost. */
   readonly #down = new Map<string, number>();
   /** Stopped as planned, as for a move. They count as down if a fault follows before they run again. */
   readonly #stopped = new Map<string, Outage>();
   #isRecovering = false;
   #hadQuorum = false;
   #lacksQuorum = false;
-  /** That of the latest view with quorum. */
+  /** The coordinator of the latest view with quorum. */
   #coordinator: QuorumState["coordinator"] | undefined;
   /** From a change of coordinator until the new one is idle: resources may be down that it has not seen stop. */
   #isTakingOver = false;
@@ -134,6 +134,7 @@ export class RecoveryLog {
     context.report({ ...recoveryEvent("resources-restored", [resource.id], text), node });
   }
 
+  /** Begins or continues a recovery, and logs the stopped resources as down unless another instance has their role. */
   #begin(context: ControllerContext): void {
     this.#isRecovering = true;
     const nodes = onlineNodes(context);
@@ -165,7 +166,9 @@ function isOnline(cib: Element, nodeId: string): boolean {
   return nodeState(cib, nodeId)?.attributes["in_ccm"] === "true";
 }
 
-/** Not by the status, which lags when several nodes are lost at once. */
+/**
+ * The ids of the online nodes. Members are taken from the view, because the status lags when several are lost at once.
+ */
 function onlineNodes(context: ControllerContext): string[] {
   // The services of a remote node outlast its owner.
   const isUp = ({ id }: ExecutorNode) =>

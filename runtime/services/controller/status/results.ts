@@ -21,7 +21,9 @@ import type { ExecutorNode } from "../effects.ts";
 import { historyOf, historyPath } from "./history.ts";
 import { putEdits, withShutdownLock } from "./shutdown-locks.ts";
 
-/** Empty if the history has a newer result. */
+/**
+ * Records a result in the resource's history, and removes its start record. Empty if the history has a newer result.
+ */
 export function historyEdits(
   cib: Element,
   node: ExecutorNode,
@@ -36,6 +38,7 @@ export function historyEdits(
     const entry = childNamed(previous, ENTRY, id);
     if (entry !== undefined && Number(entry.attributes["call-id"]) > result.callId) return [];
   }
+
   const history = recordResult(previous, result, node.name, digest);
   return [
     ...putEdits(`${node.id}`, withShutdownLock(history, result, cib, configuration)),
@@ -127,13 +130,16 @@ export function failureEdits(
   return edits.filter((edit) => edit !== undefined);
 }
 
+/** What a failure of this operation adds to the fail count. Undefined if it does not count. */
 function countFor(action: string, intervalMs: number, offsets: FailureOffsets): string | undefined {
   if (intervalMs > 0 || action === "promote" || action === "demote") return "1";
   if (action === "start") return offsets.start;
   return action === "stop" ? offsets.stop : undefined;
 }
 
-/** Without `resource`, clears all. `operation`: `monitor_10000`. */
+/**
+ * Deletes the fail counts of a resource, or of all. `operation`, such as `monitor_10000`, limits that to one operation.
+ */
 export function clearFailureEdits(
   cib: Element,
   nodeId: string,

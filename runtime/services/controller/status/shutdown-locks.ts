@@ -1,4 +1,6 @@
-// Writes shutdown locks (model/records/shutdown-lock.ts), and carries them over where a history is replaced or deleted.
+// Writes shutdown locks (model/records/shutdown-lock.ts), which keep a service from starting elsewhere while its node
+// is shut down. A lock is an attribute of the service's history, so it must be carried over where that history is
+// replaced or deleted.
 //
 // The scheduler obeys a lock, and ends it at shutdown-lock-limit. A fence deletes it with the history: that shutdown
 // was not clean.
@@ -32,7 +34,8 @@ export function putEdits(nodeId: string, history: Element): CibEdit[] {
 }
 
 /**
- * `history` includes the result. A stop during the shutdown locks the service, until it is active on that node again.
+ * Adds the lock to `history`, which includes the result already. A stop during the node's shutdown locks the service,
+ * until it is active on that node again.
  */
 export function withShutdownLock(
   history: Element,
@@ -49,7 +52,9 @@ export function withShutdownLock(
   return withAttributes(history, { [SHUTDOWN_LOCK]: since });
 }
 
-/** To follow edits that delete histories of the node: puts their locks back, without any operation. */
+/**
+ * Puts the node's locks back, as histories without operations. Append these edits to those that delete the histories.
+ */
 export function keepLockEdits(cib: Element, nodeId: string, isDeleted = (_resource: string) => true): CibEdit[] {
   const locks = historiesOf(nodeState(cib, nodeId)).filter(
     (history) => isLocked(history) && isDeleted(history.attributes["id"] ?? ""),
@@ -58,8 +63,8 @@ export function keepLockEdits(cib: Element, nodeId: string, isDeleted = (_resour
 }
 
 /**
- * When a view forms, what the members know of themselves replaces the `recorded` status, and they do not know their
- * locks.
+ * Copies the locks of the `recorded` status into `merged`, the status that the members of a new view have reported. A
+ * member does not know its own locks, so they would be lost.
  */
 export function withLocksOf(merged: Element, recorded: Element): Element {
   const cib = element("cib", {}, [merged]);

@@ -4,8 +4,9 @@
 // idempotent, and go to the kernel one batch at a time. A refused batch is retried item by item, so that one impossible
 // edit loses nothing else.
 //
-// Uncommitted reports are dropped at a view change, because members resend them. Replaying them could overwrite newer
-// results, or credit a new incarnation with those of an earlier one.
+// At a view change, uncommitted edits are sent again, except those of `writeForView`. Operation results are among
+// these, because the members resend them. A replay could overwrite newer results, or credit a new incarnation with
+// those of an earlier one.
 
 import { applyEdits, isStatusEdit, sanitizeEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -13,17 +14,18 @@ import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath } from "../../../ke
 import { unexpectedChange } from "../planning/unexpected-changes.ts";
 
 export const MAX_EDITS_PER_CHANGE = 2000;
-/** After that, the edits are dropped with a warning. */
+/** After this many failed attempts, the edits are dropped with a warning. */
 export const MAX_WRITE_ATTEMPTS = 5;
 /**
- * While this many results are outstanding, reports are batched for `GATHER_MS`, because each change costs every member
- * time.
+ * While this many results are outstanding, the edits of `writeForView` are gathered for `GATHER_MS`, because each
+ * change costs every member time.
  */
 export const MANY_RESULTS = 24;
 export const GATHER_MS = 100;
 /** The pause before further attempts at edits that must not be dropped. Each round logs an error. */
 export const INSIST_MS = 5_000;
 
+/** The edits of one call. They are committed together. */
 interface Item {
   readonly edits: readonly CibEdit[];
   readonly onCommit: (() => void) | undefined;
@@ -77,12 +79,18 @@ export class StatusWriter {
     this.#add({ edits, onCommit, isForView: false });
   }
 
-  /** Like `write`, but dropped at a view change. */
+  /**
+   * Like `write`, for edits that hold only in the present view. They are dropped if the view changes before their
+   * commit.
+   */
   writeForView(edits: readonly CibEdit[], onCommit: (() => void) | undefined): void {
     this.#add({ edits, onCommit, isForView: true });
   }
 
-  /** Like `write`, but `isNeeded` is asked before the edits are given up. If so, they stay, and all later ones wait. */
+  /**
+   * Like `write`, for edits that must not be lost. After the last attempt they are retried for as long as `isNeeded`
+   * returns true, and all later edits wait behind them.
+   */
   insist(edits: readonly CibEdit[], isNeeded: () => boolean): void {
     this.#add({ edits, onCommit: undefined, isForView: false, isNeeded });
   }
@@ -120,6 +128,7 @@ export class StatusWriter {
     const gathers = expected >= MANY_RESULTS && nowMs < this.#gathersUntilMs && this.#sendSingly === 0;
     if (gathers && this.#waiting.every((item) => item.isForView)) return undefined;
     this.#gathersUntilMs = undefined;
+
     this.#count += 1;
     let size = this.#waiting[0]?.edits.length ?? 0;
     let taken = 1;
@@ -127,6 +136,7 @@ export class StatusWriter {
       size += this.#waiting[taken]?.edits.length ?? 0;
       if (size > MAX_EDITS_PER_CHANGE) break;
     }
+
     const items = this.#waiting.splice(0, taken);
     this.#batch = { id: `${this.#idPrefix}:${this.#count}`, items, attempts: this.#attempts + 1 };
     const edits = editsOf(items);
@@ -146,7 +156,7 @@ export class StatusWriter {
     return difference;
   }
 
-  /** Rebases on the CIB of a new view, and drops uncommitted reports. */
+  /** Rebases on the CIB of a new view, and drops the uncommitted edits of `writeForView`. */
   viewChanged(cib: Element): void {
     this.#waiting = [...(this.#batch?.items ?? []), ...this.#waiting].filter((item) => !item.isForView);
     this.#batch = undefined;
@@ -158,7 +168,7 @@ export class StatusWriter {
     this.#workingTree = withEdits(cib, editsOf(this.#waiting));
   }
 
-  /** Returns a warning if all attempts have failed. */
+  /** Takes the kernel's answer to a batch. Returns a warning if all attempts have failed. */
   onResponse(id: string, outcome: ChangeOutcome): string | undefined {
     const batch = this.#batch;
     if (batch?.id !== id) return undefined;

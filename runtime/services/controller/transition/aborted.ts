@@ -1,8 +1,9 @@
 // Completes the notifications of aborted transitions, and suppresses repeated pre-notifications.
 //
-// A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the
-// post-notification. As in Pacemaker, these actions have priority INFINITY, and an aborted transition still performs
-// them. Unlike in Pacemaker, it also completes the notifications of what a fence has stopped or demoted.
+// Suppose that a transition is aborted during a promotion. The next plan finds the promotion done and does not mention
+// it, but the clone's instances were pre-notified, and wait for the post-notification. So the aborted transition still
+// sends it; as in Pacemaker, such actions have the priority INFINITY. Unlike in Pacemaker, it also completes the
+// notifications of the stops and demotions that a fence has implied.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isNative } from "../../executor/ocf.ts";
@@ -17,8 +18,8 @@ function hasNotifications({ action, meta }: Operation): boolean {
 }
 
 /**
- * OCF scripts are written for Pacemaker, which sends the post-notification after a failure too. Native agents take it
- * as proof of success.
+ * Whether the post-notification is sent although this operation has failed. OCF scripts expect that, as under
+ * Pacemaker. Native agents would take it as proof of success.
  */
 export function isNotifiedFailure({ operation, status }: OperationResult): boolean {
   return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
@@ -42,9 +43,9 @@ export class AbortedTransitions {
   }
 
   /**
-   * True for an action of a clone with notifications, if its own transition will send those that follow. A new plan
-   * must not adopt it: that plan takes the action for not begun, and would pass outdated lists of instances to all
-   * later calls.
+   * Whether the operation's aborted transition will still send its post-notifications. A new plan must not adopt such
+   * an operation: that plan assumes that it has not begun, and would pass outdated lists of instances to all later
+   * calls.
    */
   notifiesOf({ transition, actionId, operation }: PendingOperation): boolean {
     return hasNotifications(operation) && this.#runs.get(transition)?.isAwaited(actionId) === true;

@@ -1,8 +1,9 @@
-// Gives each successful migrate_to its migrate_from, even if its transition was aborted.
+// Makes sure that each successful migrate_to (the "departure") is followed by its migrate_from (the "arrival"), even if
+// the transition was aborted in between.
 //
-// The service is on the target by then, as it was started on the source. Only that migrate_from gives the target the
-// matching start record and history. A later plan would use the parameters of a changed resource, and none for a
-// deleted one.
+// By then the service runs on the target, with the parameters that it had on the source. Only the migrate_from of the
+// same plan gives the target a start record and a history with these parameters. A later plan would use the new
+// parameters of a changed resource, and would have none for a deleted one.
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import type { Operation } from "../../operation.ts";
@@ -21,8 +22,9 @@ interface Arrival {
 }
 
 export class Arrivals {
-  /** By resource: those whose migrate_to is running, and those whose migrate_to has succeeded. */
+  /** By resource: the arrivals whose migrate_to is running. */
   readonly #planned = new Map<string, Operation>();
+  /** By resource: the arrivals whose migrate_to has succeeded. */
   readonly #due = new Map<string, Arrival>();
 
   /** Call for each operation that is dispatched. */
@@ -70,7 +72,9 @@ export class Arrivals {
   }
 }
 
-/** The plan has ended with another coordinator, so the timeout and the parameters are those of the migrate_to. */
+/**
+ * Derives the arrival from the departure, with the same timeout and parameters, if another coordinator made the plan.
+ */
 function arrivalAfter(departure: Operation): Operation {
   const { on_node: _source, on_node_uuid: _sourceId, ...meta } = departure.meta;
   return {

@@ -9,12 +9,15 @@ import { type ControllerContext, executorNamed, executorNodes } from "../effects
 import { historyOf, historyPath } from "../status/history.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 
-/** Call for each operation that is dispatched. */
+/** Marks the target's history when a migrate_to begins. Call for each operation that is dispatched. */
 export function markTarget(operation: Operation, context: ControllerContext): void {
   if (operation.action === "migrate_to") mark(operation, "target", AWAITS_MIGRATION, context);
 }
 
-/** Call for each failure. An agent that cannot migrate, and any other on-fail, get the usual recovery. */
+/**
+ * Marks the histories of source and target when a migration has failed. Call for each failure. The usual recovery
+ * applies instead if the agent cannot migrate, or if on-fail is other than "block".
+ */
 export function markBothEnds({ operation, rc }: OperationResult, context: ControllerContext): void {
   const { action, meta } = operation;
   if (!isMigration(action) || rc === OCF.unimplemented || (meta["on_fail"] ?? "block") !== "block") return;
@@ -41,7 +44,10 @@ export function hasMigrationMark(resource: string, context: ControllerContext): 
   });
 }
 
-/** It does not wait for the fence, which would kill a service that arrives meanwhile. */
+/**
+ * Cancels a migrate_to whose target is lost. It does not wait for the target's fence, which would kill a service that
+ * arrives meanwhile.
+ */
 export function abortIfTargetLost(pending: PendingOperation, context: ControllerContext): void {
   const { action, resource, meta, transitionKey, operationKey } = pending.operation;
   if (action !== "migrate_to" || pending.isAborted || isConnection(resource)) return;

@@ -33,8 +33,8 @@ export function clusterAction(
       if (resource !== undefined) edits.push(...forgetResourceEdits(writer.working, nodeId, resource));
       break;
     case "do_shutdown":
-      // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next
-      // incarnation unprobed.
+      // This is the permission to leave; the node exits when it sees it. It holds only for this view: in a later one,
+      // it could let the next incarnation leave unprobed.
       writer.writeForView([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
       context.report({
         kind: "view",

@@ -1,8 +1,9 @@
 // The transition engine: dispatches each action of a graph once its inputs are confirmed, and processes the results.
 //
-// Operations of an aborted transition may still be running. Actions on related resources wait for them; others proceed,
-// and fencing never waits. An identical pending operation is adopted. When the last old operation of a related set
-// ends, the plan is recomputed.
+// Operations of an aborted transition may still be running. Actions on related resources (planning/related.ts) wait for
+// them; others proceed, and fencing never waits. If the new plan has an identical action, it adopts the pending
+// operation: the result then confirms that action. When the last old operation on a set of related resources ends, the
+// plan is recomputed.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -49,7 +50,7 @@ import { TransitionRun } from "./run.ts";
 import { isUntriedRestart } from "./uncallable-restart.ts";
 import { writeResult } from "./write-result.ts";
 
-/** Allowed only in a primary view. */
+/** The operations that are allowed only in a primary view, or in the unfenced mode. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 
 type OperationReport = Extract<ControllerInput, { type: "operations-under-way" }>;
@@ -63,7 +64,7 @@ export class TransitionEngine {
   #related = new Related({ name: "cib", attributes: {}, children: [] });
   readonly #operationRetries = new OperationRetries();
   readonly #recorded = new RecordedResults();
-  /** The resource sets blocked by operations of other transitions. */
+  /** The sets of related resources on which an operation of another transition is pending. */
   #held = new Set<string>();
   /**
    * A deleted resource is still starting. Without a result it is no orphan yet, so the plan does not wait for its stop.
@@ -80,6 +81,7 @@ export class TransitionEngine {
   readonly #aborted = new AbortedTransitions();
   readonly #arrivals = new Arrivals();
   readonly #preNotifications = new PreNotifications();
+  /** What a failed start or stop adds to the fail count. */
   #offsets = { start: "INFINITY", stop: "INFINITY" };
 
   /** Starts a new transition and aborts the previous one. */
@@ -201,6 +203,7 @@ export class TransitionEngine {
     return this.run !== undefined && this.fences.delaysUnfencing(this.run, action);
   }
 
+  /** Starts a ready action, unless it has to wait. Returns whether its state has changed. */
   #tryStart(run: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {
     if (action.kind === "cluster") return this.#tryCluster(run, action, context);
     const node = nodeOf(action, context);
@@ -212,6 +215,8 @@ export class TransitionEngine {
       context.report({ kind: "operation", code: "no-such-member", text, severity: "warning" });
       return true;
     }
+
+    // A node runs one operation of a resource at a time. An identical one of an older transition is adopted.
     const resource = action.primitive.id;
     const running = this.pendingOperations.on(node.id, resource);
     if (running !== undefined) {
@@ -225,6 +230,7 @@ export class TransitionEngine {
       this.#held = this.pendingOperations.setsOfOthers(run.number, this.#related);
       return true;
     }
+
     const { pendingOperations } = this;
     if (this.#isHeld(resource) || pendingOperations.isFull(run.graph, members)) return false;
     if (this.#isOrphanStarting && (action.operation === "start" || isProbe(action))) return false;
@@ -233,9 +239,13 @@ export class TransitionEngine {
     // fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && this.fences.isFencing) return false;
+
+    // A stop waits while a pending probe may make it needless, may find a dependent, or needs this connection.
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
     if (this.#probes?.mayFindDependent(action, context.writer.working) && !areStopsUrgent(context)) return false;
     if (this.#probes?.areCutOffBy(action)) return false;
+
+    // Nothing is activated that may be running elsewhere.
     if (ACTIVATING.has(action.operation)) {
       if (!context.runsServices || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context))
         return false;
@@ -343,6 +353,7 @@ export class TransitionEngine {
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.awaitsProbeOn(`${node.id}`);
   }
 
+  /** Records a result once, acknowledges it after the commit, and confirms or fails its action. */
   result(result: OperationResult, context: ControllerContext): void {
     const { node, incarnation, callId, operation } = result;
     if (context.incarnationOf(node) !== incarnation) return;
@@ -351,16 +362,19 @@ export class TransitionEngine {
       if (context.incarnationOf(node) !== incarnation) return;
       context.send(node, { type: "operation-noted", callId });
     };
+
     const before = this.#recorded.check(node, incarnation, callId);
     if (before !== "new") {
       if (before === "noted") acknowledge();
       return;
     }
+
     const pending = this.pendingOperations.take(operation.transitionKey, node);
     const onCommit = () => {
       this.#recorded.markCommitted(node, incarnation, callId);
       acknowledge();
     };
+    // A late result of a cancelled monitor is only acknowledged.
     if (pending === undefined && operation.intervalMs > 0 && !knowsOperation(context.writer.working, result)) {
       context.writer.writeForView([], onCommit);
       return;
@@ -369,8 +383,8 @@ export class TransitionEngine {
     const isUntried = isUntriedRestart(result, this.run?.graph, context);
     if (isUntried) cleanUp({ resource: operation.resource.id, node: nodeName(context.config, node) }, context);
 
-    // A cleanup has crossed the first result of a monitor, and ended it. Recording that result would leave the service
-    // unmonitored.
+    // A cleanup has deleted the history and ended this monitor while its first result was on the way. Recording that
+    // result would make the scheduler believe that the monitor still runs.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
     if (result.status === "cancelled" || isCleanedUp || isUntried || dismissResult(this.ownership, result, context)) {
@@ -401,6 +415,7 @@ export class TransitionEngine {
     return writeResult(result, pending, this.#offsets, context, onCommit);
   }
 
+  /** Passes the outcome to the transition that owns the operation, and requests a plan if it was unexpected. */
   #settle(
     result: OperationResult,
     pending: PendingOperation | undefined,
@@ -492,7 +507,7 @@ function nodeOf({ node, nodeId = node }: GraphAction, context: ControllerContext
   return executorNamed(context, nodeId);
 }
 
-/** The other partition may be about to start the services that this one gives up. */
+/** Whether stops must not wait for probes: this partition has to give up its services, and another may start them. */
 function areStopsUrgent(context: ControllerContext): boolean {
   return !context.runsServices && !keepsServicesWithoutQuorum(propertiesIn(configurationOf(context)));
 }

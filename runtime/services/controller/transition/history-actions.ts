@@ -1,4 +1,5 @@
-// The actions that only end a monitor or delete a history. The channel is FIFO, so they need no response.
+// Performs the actions "cancel", which ends a recurring monitor, and "delete", which deletes a history. They count as
+// done at once: the channel to the node is FIFO, so they take effect before any later operation.
 
 import { operationKey as keyOf } from "../../../model/cib/operation-key.ts";
 import type { NodeKey, Operation } from "../../operation.ts";

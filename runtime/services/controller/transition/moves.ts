@@ -25,6 +25,7 @@ export function progressOf(run: TransitionRun): TransitionStatus {
   return { number, actions, confirmed, reason, moves: movesOf(run) };
 }
 
+/** The action that ends a resource on one node, and the one that begins it on another, or on the same. */
 type Pair = readonly [end: GraphAction, begin: GraphAction];
 
 /** Cached, because every status request reads it. */

@@ -1,5 +1,6 @@
-// Splits and joins a member's list of pending operations. Each carries all parameters of its resource, which a template
-// may give to thousands, so the list can be far larger than the CIB.
+// Splits a member's list of pending operations into messages, and joins them on the coordinator. The list can be far
+// larger than the CIB: each operation carries all parameters of its resource, and one template may give large
+// parameters to thousands of resources.
 
 import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -28,7 +29,7 @@ export function splitOperationList(list: OperationList): OperationList[] {
 export class OperationLists {
   readonly #begun = new Map<NodeId, OperationList>();
 
-  /** Returns the whole list with its last message. The end of a view may cut a list short. */
+  /** Takes one message, and returns the whole list if it was the last. Parts from an earlier view are discarded. */
   add(from: NodeId, { isContinued, ...part }: OperationList): OperationList | undefined {
     const begun = this.#begun.get(from);
     this.#begun.delete(from);

@@ -11,7 +11,7 @@ export const RETRY_MAX_MS = 30_000;
 /** The failure count resets after this time without a failure. */
 const RESET_AFTER_MS = 120_000;
 
-/** Delayed after any failure of the resource. */
+/** The operations that are delayed after any failure of the resource. Others are delayed only if they have failed. */
 const RECOVERY = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 
 interface BackoffState {
@@ -25,7 +25,7 @@ interface BackoffState {
 export class OperationRetries {
   readonly #backoffs = new Map<string, BackoffState>();
 
-  /** Includes failures that the plan ignores. */
+  /** Counts a failure, even one that the plan ignores. */
   failed({ node, operation }: OperationResult, nowMs: number): void {
     const key = `${node} ${operation.resource.id}`;
     let state = this.#backoffs.get(key);

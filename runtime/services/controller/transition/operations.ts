@@ -10,7 +10,7 @@ const META = "CRM_meta_";
 /** Passed to scripts, but not an agent parameter. */
 const FEATURE_SET = "crm_feature_set";
 
-/** `name` is without prefix, and with underscores. */
+/** A meta attribute of an action. `name` has no `CRM_meta_` prefix, and underscores instead of dashes. */
 export function metaOf(action: GraphAction, name: string): string | undefined {
   return action.attributes[`${META}${name}`];
 }
@@ -25,15 +25,15 @@ export function intervalOf(action: GraphAction): number {
 }
 
 /**
- * A parameter may be named like a meta attribute, and have any text. A node would drop an operation with a number that
- * is not valid.
+ * Parses a positive integer; anything else is 0. The text can be arbitrary, because a parameter may be named like a
+ * meta attribute, and a node would drop an operation with an invalid number.
  */
 function wholeNumber(text: string | undefined): number {
   const number = Number(text);
   return Number.isSafeInteger(number) && number > 0 ? number : 0;
 }
 
-/** Undefined for an action without a primitive. */
+/** The operation that performs an action. Undefined for an action without a primitive. */
 export function operationOf(action: GraphAction, transition: number, runId: string): Operation | undefined {
   const { primitive } = action;
   if (primitive === undefined) return undefined;

@@ -1,5 +1,5 @@
-// Dispatched operations without a result. They outlive their transition, and block only related actions of the next
-// one.
+// The operations that were dispatched and have no result yet. They outlive their transition, and block only the actions
+// of the next one that are on related resources.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation } from "../../../kernel/membership/view.ts";
@@ -12,7 +12,7 @@ import { sameOperation } from "./operations.ts";
 /** Concurrent operations per member when batch-limit is 0. */
 export const OPERATIONS_PER_NODE = 32;
 
-/** A safety net: the node enforces each operation's own timeout. */
+/** How long past its timeout an operation is awaited. This is a safety net, because the node enforces the timeout. */
 export const GRACE_MS = 3_600_000;
 /** The transition number of operations inherited from another coordinator. */
 const NO_TRANSITION = -1;
@@ -43,7 +43,7 @@ export class PendingOperations {
     return this.#pending.size;
   }
 
-  /** Those that do not wait for an unresponsive node. Only they count against the limits. */
+  /** The operations that do not wait for an unresponsive node. Only they count against the limits. */
   get progressing(): readonly PendingOperation[] {
     const unresponsive: ReadonlySet<NodeKey> = this.unresponsive;
     const targetOf = ({ node, operation: { meta, resource } }: PendingOperation) =>
@@ -65,14 +65,15 @@ export class PendingOperations {
   }
 
   /**
-   * For an operation that has ended. A slow commit must not turn a successful stop into a timeout, and so into a fence.
+   * Extends the wait for an operation that has ended, but whose result is withheld for a commit. A slow commit must not
+   * turn a successful stop into a timeout, and so into a fence.
    */
   extendDeadline(transitionKey: string): void {
     const pending = this.#pending.get(transitionKey);
     if (pending !== undefined) pending.deadlineMs += GRACE_MS;
   }
 
-  /** Requests sent in the previous view may have been lost. */
+  /** Marks all operations as unconfirmed, because requests that were sent in the previous view may have been lost. */
   viewChanged(): void {
     for (const pending of this.#pending.values()) Object.assign(pending, { confirmed: false, isAborted: false });
   }
@@ -181,6 +182,7 @@ export class PendingOperations {
     );
   }
 
+  /** Whether an operation of another transition is pending on the node. */
   othersOn(transition: number, node: NodeKey): boolean {
     return this.all.some((pending) => pending.transition !== transition && pending.node === node);
   }
@@ -194,6 +196,7 @@ export class PendingOperations {
   }
 }
 
+/** A pending operation that belongs to no transition of this coordinator. */
 export function inheritedOperation(
   operation: Operation,
   node: NodeKey,

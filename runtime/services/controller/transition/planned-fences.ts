@@ -7,7 +7,10 @@ import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import type { TransitionRun } from "./run.ts";
 
-/** A plan may have several fences of members that answer: for failed stops, and for restarts. */
+/**
+ * Whether the fence of a member that still answers has to wait. This is checked just before the fence begins, because a
+ * plan may have several such fences, for failed stops and for restarts, and they go one at a time.
+ */
 function isDeferred({ node: name, mayWait }: GraphAction, context: ControllerContext): boolean {
   const node = nodeNamed(context.config, name);
   if (node === undefined) return false;
@@ -15,13 +18,13 @@ function isDeferred({ node: name, mayWait }: GraphAction, context: ControllerCon
 }
 
 export class PlannedFences {
-  /** Outlive the transition. */
+  /** The pending and the failed fences. They outlive the transition. */
   readonly retries = new FenceRetries();
-  /** By target name. */
+  /** The started fence actions, by target name. `isOn`: it is an unfencing. */
   readonly #waiting = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
   #unfencings: readonly GraphAction[] = [];
 
-  /** Unfencing does not count. */
+  /** Whether a fence of this transition is under way. Unfencing does not count. */
   get isFencing(): boolean {
     return [...this.#waiting.values()].flat().some(({ isOn }) => !isOn);
   }
@@ -44,12 +47,12 @@ export class PlannedFences {
     return this.#unfencings.some(({ id, node = "" }) => !this.retries.isPending(node) && run.dependsOn(id, action.id));
   }
 
-  /** Returns false if the fence has to wait. */
+  /** Requests the fence of an action. Returns false if it has to wait. */
   tryStart(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
     const target = action.node ?? "";
     if (this.retries.isPaused(target, context.nowMs)) return false;
     const wanted = fenceActionOf(action);
-    // Outside a primary view, the other node of a pair may just have cut this one off, and relies on that.
+    // Unfence only in a primary view. The other node of a pair may just have cut this one off, and relies on that.
     if (wanted === "on" && !context.primary) return false;
     if (wanted !== "on" && !this.retries.isPending(target) && isDeferred(action, context)) return false;
 
@@ -67,7 +70,7 @@ export class PlannedFences {
     this.retries.dropped(target);
   }
 
-  /** The controller has already updated the status. */
+  /** Confirms or fails the actions that wait for this fence. The controller has already updated the status. */
   ended(run: TransitionRun | undefined, record: FenceRecord, ok: boolean, context: ControllerContext): void {
     const all = this.#waiting.get(record.target) ?? [];
     // An "on" does not complete an action that waits for "off".

@@ -1,9 +1,12 @@
 // Holds back actions while the probes of a plan are pending.
 //
-// The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may
-// forbid related activations (a second promoted instance) or make a stop needless, so both wait. With utilization
-// placement they wait for every probe, because unprobed resources occupy capacity that seems free. The probe of a
-// deleted service holds back every activation, because any resource may have replaced it.
+// A plan assumes that its probes find nothing, and orders only the start of the same resource after them. But a probe
+// may find a promoted instance, which forbids another promotion, or a running prerequisite, which makes a stop
+// needless. So activations and stops wait for the probes of related resources. Two cases wait for more:
+//
+// - With placement by utilization, they wait for every probe, because unprobed resources occupy capacity that seems
+//   free.
+// - Every activation waits for the probe of a deleted service, because any resource may have replaced that service.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { append } from "../../../kernel/objects.ts";
@@ -24,20 +27,20 @@ const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to",
 export class Probes {
   readonly #run: TransitionRun;
   readonly #related: Related;
-  /** By resource set. */
+  /** The action ids of the probes, by their set of related resources. */
   readonly #ids = new Map<string, number[]>();
   /**
-   * Probes that wait for unfencing. Other waiting probes may depend on a related start, which must not wait for them in
-   * turn.
+   * The probes that wait for an unfencing. They count as pending although they are not ready. Other waiting probes do
+   * not, because they may depend on a related start, which would then wait for them in turn.
    */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
   readonly #ofDeleted: number[] = [];
-  /** Of the start records of configured services that the scheduler does not probe. */
+  /** The probes that maintenance/deleted-services.ts has added for configured services. */
   readonly #ofUnplanned: number[] = [];
-  /** By resource. */
+  /** The probes on remote nodes, by resource. */
   readonly #onRemotes = new Map<string, number[]>();
   readonly #unresponsive: ReadonlySet<string>;
 
@@ -69,8 +72,8 @@ export class Probes {
   }
 
   /**
-   * True if a remote node that is about to be connected may have a promoted copy. What the connection
-   * waits for does not wait in turn.
+   * Whether a promotion must wait for a probe on a remote node that is about to be connected, and may have a promoted
+   * instance. It does not wait if that probe depends on the promotion.
    */
   awaitConnection({ id, operation, primitive }: GraphAction): boolean {
     if (operation !== "promote") return false;
@@ -90,8 +93,8 @@ export class Probes {
   }
 
   /**
-   * True for a stop or demotion while a recorded service on its node is being probed, if either is deleted. No
-   * constraint tells any more that the service has to stop first.
+   * Whether a stop or demotion must wait for the probe of a start record on its node. It must if either resource was
+   * deleted: the probed service may have to stop first, and no constraint says so any more.
    */
   mayFindDependent({ operation, primitive, nodeId = "" }: GraphAction, cib: Element): boolean {
     if (operation !== "stop" && operation !== "demote") return false;
@@ -104,8 +107,8 @@ export class Probes {
   }
 
   /**
-   * True for the stop of a connection that a probe still needs. The scheduler knows nothing of the probes of start
-   * records.
+   * Whether the action would stop a connection that a probe still needs. The scheduler cannot order these two, because
+   * the probes of start records are added after it has planned.
    */
   areCutOffBy({ operation, primitive }: GraphAction): boolean {
     return (
@@ -123,7 +126,10 @@ export class Probes {
     return this.#byNode.get(nodeId)?.some((id) => this.#isPending(id)) === true;
   }
 
-  /** Called for each action after each result, so it drops finished probes. */
+  /**
+   * Whether placement by utilization still waits for a probe. It drops finished probes, because it is called very
+   * often.
+   */
   #isCapacityUnknown(): boolean {
     for (const id of this.#ofCapacity) {
       if (this.#isProgressing(id)) return true;

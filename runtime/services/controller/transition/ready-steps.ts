@@ -20,7 +20,7 @@ export class ReadySteps<Step extends Ranked> {
     return this.#count;
   }
 
-  /** The step's `isReady` must stay true until `took`. */
+  /** Inserts a step. Its `isReady` must stay true until just before `took` is called for it. */
   add(step: Step): void {
     let low = 0;
     let high = this.#steps.length;

@@ -33,7 +33,7 @@ function isFence({ kind, operation }: GraphAction): boolean {
   return kind === "cluster" && operation === "stonith";
 }
 
-/** For an action that waits for a fence. */
+/** Whether an action that waits for a fence is a stop or demotion that the fence itself performs. */
 function isImpliedByFence({ kind, operation }: GraphAction): boolean {
   return kind === "pseudo" && (operation === "stop" || operation === "demote");
 }
@@ -48,7 +48,7 @@ export class TransitionRun {
   readonly reason: string;
   readonly #steps = new Map<number, Step>();
   readonly #dependents = new Map<number, Step[]>();
-  /** Built lazily. */
+  /** The steps of each resource. Built on first use. */
   readonly #ofResources = new Map<string | undefined, Step[]>();
   /** Cluster actions, such as fences, are also in a list of their own. */
   readonly #ready = new ReadySteps<Step>();
@@ -120,7 +120,7 @@ export class TransitionRun {
     return this.#dependents.get(id)?.some(({ state }) => state === "waiting") === true;
   }
 
-  /** Ready or running. */
+  /** Whether the action is ready or running. */
   isOpen(id: number): boolean {
     const state = this.#steps.get(id)?.state;
     return state === "ready" || state === "started";
@@ -176,8 +176,8 @@ export class TransitionRun {
   }
 
   /**
-   * Dependent actions never start, unless the action has can_fail. If it `isNotified`, its post-notifications do, once
-   * the transition is aborted.
+   * Fails an action. Its dependents never start, unless it has can_fail. With `isNotified`, its post-notifications are
+   * still sent, once the transition is aborted.
    */
   fail(id: number, isNotified = false): void {
     const step = this.#steps.get(id);
@@ -208,7 +208,7 @@ export class TransitionRun {
     this.#settlePseudo();
   }
 
-  /** Returns the fences that have taken their node down. */
+  /** Confirms the fences of nodes that are off, and fails all others. Returns the confirmed ones. */
   #settleFences(isOff: (nodeId: string) => boolean): Step[] {
     const fences = [...this.#steps.values()].filter(({ synapse }) => isFence(synapse.action));
     const downing = fences.filter(({ synapse }) => fenceActionOf(synapse.action) !== "on");
@@ -235,6 +235,7 @@ export class TransitionRun {
     return found;
   }
 
+  /** Takes a step out of the counts and queues of its state. Returns false if it has ended already. */
   #leaveState(step: Step): boolean {
     if (step.state === "confirmed" || step.state === "failed") return false;
     if (step.state === "started") this.#startedCount -= 1;
@@ -268,7 +269,7 @@ export class TransitionRun {
     if (kind === "cluster") this.#readyOfCluster.add(step);
   }
 
-  /** Each round confirms an action, so the graph's size bounds the loop. */
+  /** Confirms the ready pseudo actions, and those that become ready by that. The graph's size bounds the loop. */
   #settlePseudo(): void {
     for (let step = this.#pseudo.first; step !== undefined; step = this.#pseudo.first) {
       this.#complete(step);

@@ -1,5 +1,6 @@
-// Takes back a restart whose plan did not know that the agent cannot be called. The service has not been touched, and
-// the next plan decides whether it has to stop.
+// Recognises a restart that failed only because the node cannot call the resource's agent, which the plan did not know.
+// The service has not been touched. So the engine records no failure and probes it again, and the next plan decides
+// whether it has to stop.
 
 import { isReload } from "../../../model/history/failed-reload.ts";
 import { isUncallable } from "../../../model/history/stop-rules.ts";
@@ -8,6 +9,9 @@ import type { TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { historyOf, isHealthyOn } from "../status/history.ts";
 
+/**
+ * Whether the result is the first such failure of a stop, demotion or reload of a healthy service that is to stay here.
+ */
 export function isUntriedRestart(
   { node, operation, reason }: OperationResult,
   graph: TransitionGraph | undefined,
@@ -21,6 +25,8 @@ export function isUntriedRestart(
   const wasKnown = entries.some(({ attributes }) => isUncallable(attributes["exit-reason"]));
   const planned = graph?.synapses.map((synapse) => synapse.action) ?? [];
   const here = planned.filter(({ primitive, nodeId }) => primitive?.id === resource.id && nodeId === `${node}`);
+
+  // The plan takes the service down without starting it here again, so this is no restart.
   const leaves =
     goesDown && here.some((step) => step.operation === action) && !here.some((step) => step.operation === "start");
   return !wasKnown && !leaves && isHealthyOn(working, `${node}`, resource.id);

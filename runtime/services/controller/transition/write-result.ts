@@ -10,7 +10,7 @@ import { formatResult } from "../messages.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 
-/** Returns true for a failure that changes the plan. */
+/** Writes the history and the fail count, and logs the result. Returns true for a failure that changes the plan. */
 export function writeResult(
   result: OperationResult,
   pending: PendingOperation | undefined,
