@@ -1,4 +1,5 @@
-// Scripted tests of the controller: when actions run, what they wait for, and how transitions end.
+// Tests when the controller starts actions, what they wait for, and how transitions end. The plans are scripted
+// (harness.ts). The resources a and b are related, and c is not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,10 +29,10 @@ test("the result of one action starts the next in the same step, though nothing 
   harness.result(-1);
   assert.deepEqual(harness.operations, ["n2 start a", "n2 start b"]);
   const changes = harness.effects.filter((effect) => effect.type === "change");
-  assert.equal(changes.length, 1, "and the writes gather behind the first");
+  assert.equal(changes.length, 1, "later edits wait for the first change");
 });
 
-test("priority comes first and batch-limit holds", () => {
+test("with batch-limit=1, actions run one at a time, the highest priority first", () => {
   const harness = new Harness();
   harness.batchLimit = 1;
   harness.plans.push([resource(1, "start", "a", 2), resource(2, "start", "c", 3, { priority: 10 })]);
@@ -69,7 +70,7 @@ test("a flood of changes costs few plans: no action begins until the next plan, 
   const urgent = harness.planned;
   harness.configurationChanges();
   harness.view([1, 2]);
-  assert.ok(harness.planned > urgent, "another view waits for nothing");
+  assert.ok(harness.planned > urgent, "a new view is planned for at once");
 });
 
 test("a change causes a new plan at once; actions related to a pending operation wait for it, the rest proceed", () => {
@@ -157,7 +158,7 @@ test("an operation without a result after its timeout and a margin counts as tim
   assert(harness.planned > before);
 });
 
-test("rechecks: when the plan says so, and after the interval", () => {
+test("a recheck is planned at the time that the last plan names, or else after the recheck interval", () => {
   const harness = new Harness();
   harness.recheckAtEpochSeconds = 1_700_000_030;
   harness.view([1, 2, 3]);
@@ -196,7 +197,7 @@ test("nothing is promoted while a related resource is being probed", () => {
   assert.equal(harness.operations.at(-1), "n3 promote b");
 });
 
-test("an operation that was not begun counts for nothing, and a new plan is made", () => {
+test("a cancelled operation is not recorded, and a new plan is made", () => {
   const harness = started([resource(1, "start", "a", 2)]);
   const before = harness.planned;
   harness.result(0, 1, { status: "cancelled" });
@@ -228,7 +229,7 @@ test("planning is deferred to the next tick, and leaves time for changes between
   assert.equal(harness.controller.deadlineMs(), harness.nowMs + MAX_PLAN_DELAY_MS);
   harness.plans.push([resource(1, "start", "a", 3)]);
   harness.view([1, 2, 3]);
-  assert.deepEqual(harness.operations, ["n3 start a"], "what a view asks for waits for nothing");
+  assert.deepEqual(harness.operations, ["n3 start a"], "a new view is planned for at once");
 });
 
 test("a fence device is not started during a fence, because it may allow only one login", () => {

@@ -1,4 +1,8 @@
-// Test harness for the controller: the test supplies plans and responses, and inspects the effects.
+// Runs one controller, on n1 of three nodes, without a scheduler, a kernel or executors. The test plays all three: it
+// queues plans in `plans`, announces views with `view`, and answers operations with `result`. Status changes are
+// committed at once, unless `holdCommits` is set. `operations`, `fences`, `events` and `xml` show what has happened.
+//
+// The configuration has three resources: a and b are in a group, and so related, and c is unrelated to them.
 
 import assert from "node:assert/strict";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
@@ -18,12 +22,14 @@ import type { GraphAction, Synapse } from "../../../../runtime/services/transiti
 export const RUN_ID = "11111111-1111-1111-1111-111111111111";
 export const CONFIGURATION = `<configuration><crm_config><cluster_property_set id="o"><nvpair id="o1" name="cluster-recheck-interval" value="15min"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes><resources><group id="g"><primitive id="a"/><primitive id="b"/></group><primitive id="c"/></resources><constraints/></configuration>`;
 
+/** An action of a scripted plan. `after` has the ids of the actions that it waits for. */
 export type Step = {
   readonly id: number;
   readonly after?: readonly number[];
   readonly priority?: number;
 } & Partial<GraphAction>;
 
+/** The action `id` of a plan: an operation of the resource `name` on the node with this number. */
 export function resource(id: number, operation: string, name: string, node: number, more: Partial<Step> = {}): Step {
   return {
     id,
@@ -36,6 +42,7 @@ export function resource(id: number, operation: string, name: string, node: numb
   };
 }
 
+/** The action `id` of a plan: power off the node with this number. */
 export function fence(id: number, node: number, more: Partial<Step> = {}): Step {
   const attributes = { CRM_meta_stonith_action: "off" };
   return { id, kind: "cluster", operation: "stonith", node: `n${node}`, nodeId: `${node}`, attributes, ...more };
@@ -54,6 +61,7 @@ export class Harness {
   cib: Element;
   /** Plans in the order in which they are asked for; afterwards there is nothing to do. */
   readonly plans: (readonly Step[])[] = [];
+  /** The number of plans that were made. */
   planned = 0;
   planOptions: ScheduleOptions | undefined;
   changes = 0;
@@ -65,10 +73,11 @@ export class Harness {
   readonly effects: ControllerEffect[] = [];
   readonly controller: Controller;
   holdCommits = false;
-  /** Members that do not answer the operation sync, and the responses of the others. */
+  /** The members that do not report their pending operations in a new view. */
   readonly silent = new Set<number>();
+  /** The pending operations that each other member reports then. */
   readonly busy = new Map<number, readonly Operation[]>();
-  /** Incarnations of nodes that have started again. */
+  /** The incarnation of each node that has restarted. The default is 1. */
   readonly incarnations = new Map<number, number>();
   #viewNumber = 0;
   #callId = 0;
@@ -116,6 +125,7 @@ export class Harness {
     this.give({ type: "answer", requestId: effect.request.id, outcome: { outcome: "done", version } });
   }
 
+  /** Installs a view of these members. It is primary and n1 is its coordinator, unless `more` says otherwise. */
   view(ids: readonly number[], more: Partial<QuorumState> & { departures?: readonly Departure[] } = {}): void {
     this.#viewNumber += 1;
     const { departures = [], ...rest } = more;
@@ -156,6 +166,7 @@ export class Harness {
     this.give({ type: "operations-under-way", node, viewNumber, operations });
   }
 
+  /** Commits an irrelevant change of the configuration, which causes a plan. */
   configurationChanges(): void {
     this.changes += 1;
     const edited = applyEdits(this.cib, [
@@ -188,6 +199,9 @@ export class Harness {
     return this.effects.flatMap((effect) => (effect.type === "event" ? [effect.event.text] : []));
   }
 
+  /**
+   * Ends the operation at this index of `sent` (-1 is the latest) with an exit code: 0 is success, 7 is "not running".
+   */
   result(at: number, rc = 0, more: Partial<OperationResult> = {}): void {
     const { to, operation } = this.sent.at(at) ?? assert.fail(`no operation ${at}`);
     this.#callId += 1;
@@ -207,6 +221,7 @@ export class Harness {
   }
 }
 
+/** A harness in a view of all three nodes. The first of these plans has begun, and the others are queued. */
 export function started(...plans: readonly (readonly Step[])[]): Harness {
   const harness = new Harness();
   harness.plans.push(...plans);

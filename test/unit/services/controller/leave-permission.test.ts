@@ -1,5 +1,5 @@
-// The permission to leave belongs to one incarnation. The next one may have found services running, which nobody has
-// probed yet.
+// Tests that the permission to leave applies to one incarnation only. The next incarnation may have services running
+// that nobody has probed yet.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,5 @@
+// Tests the wording of the controller's log messages for a changed CIB and for a node that leaves.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CibPath } from "../../../../runtime/kernel/messages.ts";

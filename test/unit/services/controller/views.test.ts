@@ -1,5 +1,5 @@
 // Tests the controller across view changes: what ends, what is requested again, and what it inherits from another
-// coordinator.
+// coordinator. The plans are scripted (harness.ts). The resources a and b are related, and c is not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ test("a node may not leave while one of its probes is pending", () => {
   const mayLeave = () => harness.events.some((text) => text.includes("is leaving"));
   assert.equal(mayLeave(), false);
   harness.result(0, 7);
-  assert.equal(mayLeave(), true, "what is looked at elsewhere does not keep it");
+  assert.equal(mayLeave(), true, "the pending probe on n3 does not keep n2");
 });
 
 test("nothing is activated in a view that is not primary", () => {
@@ -73,7 +73,7 @@ test("an operation of an earlier coordinator counts as pending until its result 
   harness.busy.set(2, [stop]);
   harness.plans.push([resource(1, "start", "b", 3), resource(2, "start", "c", 3)]);
   harness.view([1, 2, 3]);
-  assert.deepEqual(harness.operations, ["n3 start c"], "b has to do with a, c has not");
+  assert.deepEqual(harness.operations, ["n3 start c"], "b is related to a, and c is not");
   harness.plans.push([resource(1, "start", "b", 3)]);
   const ended = { callId: 9, rc: 0, status: "done", reason: "", startedEpochMs: 0, execTimeMs: 1, queueTimeMs: 0 };
   harness.give({
@@ -119,7 +119,7 @@ test("the coordinator commits the list of votes and follows the configuration, a
   assert.ok(harness.events.some((text) => text.includes("the votes change")));
 });
 
-test("a receipt goes to the incarnation that reported, not to a later one with results of its own", () => {
+test("a result is not acknowledged if its node has restarted before the commit", () => {
   const harness = new Harness();
   harness.holdCommits = true;
   harness.plans.push([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);

@@ -45,8 +45,12 @@ test("a cluster grows and shrinks by one vote at a time", () => {
 test("an absent node gets no vote, and no step costs the present nodes their majority", () => {
   assert.deepEqual(steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1 5:1", [1, 2, 3]), []);
   assert.deepEqual(steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1 5:1", [1, 2, 5]), ["1:1 2:1 3:1 5:1"]);
-  assert.deepEqual(steps("1:1 2:1 3:1", "3:1", [1, 2]), [], "n3 alone would be all that counts, and it is away");
-  assert.deepEqual(steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1", [1, 2, 3, 4], 3), [], "more than are expected");
+  assert.deepEqual(steps("1:1 2:1 3:1", "3:1", [1, 2]), [], "either step would cost n1 and n2 their majority");
+  assert.deepEqual(
+    steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1", [1, 2, 3, 4], 3),
+    [],
+    "the total would exceed the expected votes",
+  );
 });
 
 test("any majority before a step and any after it have a member in common", () => {
@@ -58,6 +62,7 @@ test("any majority before a step and any after it have a member in common", () =
     const after = nextVoters(before, asVotes(to), here, undefined);
     if (after === undefined) return;
     assert.equal(votesBetween(before, after), 1);
+    // A set of members is a bit mask, with one bit for each node id.
     const isMajority = (members: number, by: Votes): boolean => {
       let [ours, all] = [0, 0];
       for (const [id, count] of by) {

@@ -1,4 +1,5 @@
-// Tests how the controller handles lost nodes: node states, fences, fence failures, and manual confirmation.
+// Tests how the controller handles lost nodes: node states, fences, fence failures, and manual confirmation. The plans
+// and the outcomes of fences are scripted (../harness.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

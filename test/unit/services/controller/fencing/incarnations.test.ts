@@ -1,5 +1,6 @@
-// Tests which incarnations are accounted for: a clean leave covers only its own incarnation, and a power loss covers
-// all earlier ones.
+// Tests which incarnations of n2 are accounted for, as n1 sees it. A clean leave covers only its own incarnation, and a
+// fence or reboot covers all earlier ones. `earlier(2, n)` is the incarnation of n2 before n that may have left
+// services running. `quorumState` takes the incarnation of each member, by node id.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -40,9 +41,9 @@ test("a later incarnation that leaves does not account for the previous one", ()
   incarnations.setQuorumState(quorumState({ 1: 1, 2: 1 }));
   assert.equal(incarnations.earlier(2, 2), 1);
   incarnations.setQuorumState(quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
-  assert.equal(incarnations.earlier(2, 3), 1, "life 1 may still run something");
+  assert.equal(incarnations.earlier(2, 3), 1, "incarnation 1 may still run something");
   incarnations.close(2, 2);
-  assert.equal(incarnations.earlier(2, 3), undefined, "it was read as off");
+  assert.equal(incarnations.earlier(2, 3), undefined, "a fence has ended both");
 });
 
 function reporting(incarnation: number, boot: string) {

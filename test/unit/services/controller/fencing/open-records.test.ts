@@ -1,4 +1,6 @@
-// Tests that successive coordinators agree on which restarted nodes have to be fenced. The controller runs on n1.
+// Tests that successive coordinators agree on which restarted nodes have to be fenced, by the record `systole-open`.
+// The controller runs on n1 (../harness.ts), and the test writes what another coordinator would. A boot is written
+// INCARNATION.MACHINE.BOOT. No node reports its restart here, so a restart on the same boot calls for a fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +28,7 @@ function putState(harness: Harness, id: number, attributes: Record<string, strin
   commit(harness, { edit: "put", parent: [{ name: "status" }], element: state });
 }
 
-/** The node's own state replaces the recorded one. */
+/** A node joins with this incarnation. The state that it reports replaces the recorded one. */
 function join(harness: Harness, id: number, incarnation: number, { coordinator = 1, boot = "a" } = {}) {
   harness.incarnations.set(id, incarnation);
   harness.view(ALL, { coordinator, established: false });

@@ -1,4 +1,5 @@
-// Scripted plans that repeat: which of them are reported as a loop, and when the report ends.
+// Tests which repeating plans are reported as a loop, and when the report ends. `repeat` runs a cycle of scripted
+// transitions (../harness.ts), and can change the CIB during each operation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -131,6 +132,7 @@ test("a transition that is aborted and planned again is no loop", () => {
   assert.deepEqual(codes(harness), []);
 });
 
+/** Changes that the repeated operations cause, or that no plan reads. The repetition is a loop in spite of them. */
 const SIDE_EFFECTS: Readonly<Record<string, During>> = {
   "a promotion score that the operations set": toggle("master-a"),
   "a permanent promotion score": togglePermanent("master-a"),
@@ -144,6 +146,7 @@ for (const [name, during] of Object.entries(SIDE_EFFECTS)) {
   });
 }
 
+/** Outside causes, each of which justifies the repetition. */
 const CAUSES: Readonly<Record<string, During>> = {
   "changes of the configuration": (harness) => harness.configurationChanges(),
   standby: togglePermanent("standby"),

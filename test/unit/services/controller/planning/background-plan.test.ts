@@ -1,4 +1,5 @@
-// Tests background planning: no stale plan is run, and none is awaited forever.
+// Tests background planning: no stale plan is run, and none is awaited forever. The test plays the scheduler's thread
+// with `planArrives` (../harness.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -58,7 +59,7 @@ test("a result that arrives meanwhile counts for the new plan, and the old plan 
   assert.deepEqual(harness.operations, ["n2 start a", "n2 start b"]);
 });
 
-test("a result that was held back is not late", () => {
+test("an operation does not time out while its result is held for a plan", () => {
   const harness = started([resource(1, "stop", "a", 2)]);
   harness.nowMs = (harness.controller.deadlineMs() ?? 0) - 100;
   harness.plansInBackground = true;

@@ -1,4 +1,5 @@
-// A planned move waits for the agents of its target. Nothing urgent does.
+// Tests that a planned move waits until the agents of its target are awake, and that a recovery does not. The plans are
+// scripted (../harness.ts); `MOVE` moves the resource a from n3 to n2.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -43,7 +44,7 @@ test("new plans neither end nor prolong the wait, and a later move asks again", 
   assert.deepEqual(askedNodes(change(harness, MOVE)), [2, 2]);
 });
 
-test("a shutdown is planned too", () => {
+test("a move for a shutdown waits for its target too", () => {
   const harness = idle();
   harness.plans.push([...MOVE, { id: 3, kind: "cluster", operation: "do_shutdown", nodeId: "3", after: [1] }]);
   harness.view([1, 2, 3]);

@@ -22,6 +22,7 @@ function missing(): Harness {
   return harness;
 }
 
+/** Commits an edit of the plugin lock. */
 function agree(harness: Harness, result: EditResult): void {
   assert.ok("edits" in result);
   const edited = applyEdits(harness.cib, result.edits);
@@ -30,6 +31,7 @@ function agree(harness: Harness, result: EditResult): void {
   harness.give({ type: "cib", cib: harness.cib });
 }
 
+/** The histories that nodes were told to forget, and so to probe again. */
 const forgotten = (harness: Harness): string[] =>
   harness.effects.flatMap((effect) =>
     effect.type === "send" && effect.message.type === "history-clear"

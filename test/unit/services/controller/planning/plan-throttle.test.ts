@@ -1,4 +1,4 @@
-// Tests that a burst of results costs few plans and few CIB changes.
+// Tests that a burst of results costs few plans and few CIB changes. The plans are scripted (../harness.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests what counts as a change that the coordinator did not cause itself.
+// Tests which CIB changes call for a new plan. `unexpectedChange(before, after, expected)` returns the path of such a
+// change, where `expected` is `before` with the coordinator's own edits.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,7 @@
+// Tests the buffer of the coordinator's status edits: batches, retries and view changes. The test plays the kernel: it
+// takes a batch with `flush`, and answers with `committed` and `onResponse`. Each edit sets the attribute `join` of
+// node 1, which `valueIn` reads. A "receipt" is a call of an edit's `onCommit`.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../../runtime/formats/xml.ts";
@@ -35,7 +39,7 @@ test("edits show at once, go out one batch at a time, and receipts follow the co
   writer.write([join("c")], () => receipts.push("c"));
   assert.equal(writer.flush(0, 0), undefined);
   const committed = applied(CIB, first?.edits ?? []);
-  assert.equal(writer.committed(committed), undefined, "its own change is no news");
+  assert.equal(writer.committed(committed), undefined, "its own change is expected");
   assert.equal(valueIn(writer.working), "c");
   writer.onResponse(first?.id ?? "", DONE);
   assert.deepEqual(receipts, ["a"]);
@@ -60,7 +64,7 @@ test("a change by another writer is reported with its location", () => {
   assert.deepEqual(mine.committed(both), [{ name: "status" }, { name: "cib" }]);
 });
 
-test("a counter or a stamp is no change", () => {
+test("a new num_updates or dc-uuid is not reported as a change, but a new have-quorum is", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const next = parseXml(`<cib num_updates="9" dc-uuid="2"><configuration/><status><node_state id="1"/></status></cib>`);
   assert.equal(writer.committed(next), undefined);
@@ -81,7 +85,7 @@ test("a failed write is retried in order, and finally dropped with a message", (
     if (attempt < MAX_WRITE_ATTEMPTS) assert.equal(warning, undefined);
     else assert.match(warning ?? "", /the view has changed/);
   }
-  assert.equal(valueIn(writer.working), undefined, "what is not written is not so");
+  assert.equal(valueIn(writer.working), undefined, "the dropped edit has left the working CIB");
   assert.equal(writer.flush(0, 0), undefined);
 });
 
@@ -116,10 +120,10 @@ test("an edit that no longer applies does not take the rest of its batch with it
   assert.equal(warnings.length, 1);
 });
 
-test("a report that was not committed does not outlive its view, another edit does", () => {
+test("at a view change, an uncommitted edit of writeForView is dropped, and one of write is sent again", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const receipts: string[] = [];
-  writer.writeForView([join("what an earlier life did")], () => receipts.push("report"));
+  writer.writeForView([join("result of an earlier incarnation")], () => receipts.push("report"));
   const first = writer.flush(0, 0);
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);

@@ -1,5 +1,6 @@
-// Notifications of clones when a transition is aborted, by a failure or by a change. Pacemaker 2.1.5 was observed to do
-// the same.
+// Tests the notifications of a clone whose transition is aborted, by a failure or by a change. Pacemaker 2.1.5 was
+// observed to do the same. The plans are scripted (../harness.ts). The provider "heartbeat" makes the clone an OCF
+// script, and "systole" a native agent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -32,6 +33,7 @@ for (const [when, order] of [
 ] as const) {
   const afterFailure = (provider: string) => {
     const harness = started(startAndPromote(provider));
+    // The start on n1 (index 0) succeeds, and that on n2 (index 1) fails.
     for (const at of order) harness.result(at, at === 1 ? 1 : 0);
     return harness;
   };

@@ -1,4 +1,5 @@
-// Tests the coordinator's progress reports for a moving service.
+// Tests the coordinator's progress reports for a moving service, in a simulated cluster of two nodes
+// (../../cluster.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

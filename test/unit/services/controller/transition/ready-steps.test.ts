@@ -1,4 +1,4 @@
-// Tests the ready list against a plain array that is sorted each time.
+// Tests the queue of ready steps against a plain array that is sorted each time, with random additions and removals.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

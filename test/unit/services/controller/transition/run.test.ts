@@ -1,3 +1,6 @@
+// Tests which actions of a transition graph are ready as others are confirmed or fail. `graph` builds a graph from one
+// row for each action, and `ids` lists the ready actions in order.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TransitionRun } from "../../../../../runtime/services/controller/transition/run.ts";
@@ -49,7 +52,7 @@ test("actions start when everything before them is confirmed; pseudo actions nee
   assert(transitionRun.isOver);
 });
 
-test("higher priority first, then the lower number", () => {
+test("ready actions are ordered by descending priority, then by id", () => {
   const transitionRun = new TransitionRun(graph({ id: 3 }, { id: 1 }, { id: 2, priority: 100 }), 1, "test");
   assert.deepEqual(ids(transitionRun), [2, 1, 3]);
 });
@@ -69,7 +72,7 @@ test("actions that depend on a failed one do not run, unless it may fail", () =>
   assert.deepEqual(ids(lenient), [2]);
 });
 
-test("confirmed twice counts once; inputs that are not in the graph are done", () => {
+test("an action that is confirmed twice counts once, and an input that is not in the graph counts as confirmed", () => {
   const transitionRun = new TransitionRun(
     graph({ id: 1 }, { id: 2, after: [1, 99] }, { id: 3, after: [1, 2] }),
     1,
