@@ -1,9 +1,9 @@
-// The controller, like Pacemaker's on the DC: keeps the status section current, invokes the scheduler, and runs its
-// transitions.
+// The controller: on the coordinator, it keeps the status section current, invokes the scheduler, and runs the
+// transitions. README.md has its terms and an example.
 //
-// It is level-triggered: after each input it reconciles the status with the view, plans if needed, and starts what it
-// can. It works on its uncommitted status (StatusWriter), so a failover waits for no commit, except with storage
-// fencing (cut-off.ts).
+// It is level-triggered: `step` records an input, and `#advance` then does whatever the new state requires.
+// It works on its uncommitted status (StatusWriter), so a failover waits for no commit, except with storage fencing
+// (fencing/cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCoding } from "../../kernel/event-codes.ts";
@@ -76,6 +76,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #configuration: Configuration;
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
+  /** Counts the times that this node has become the coordinator. It keeps the ids of changes unique. */
   #term = 0;
   readonly #planning: Planning;
   /** When this incarnation installed its first view. */
@@ -88,6 +89,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   readonly #rejoinGrace: RejoinGrace;
+  /** The wall clock minus the monotonic clock. */
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -130,12 +132,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer?.working;
   }
 
-  /** CIB changes must wait, or the plan that is being computed might never be current. */
+  /** Whether CIB changes must wait, so that they do not make one background plan after another stale. */
   get holdsChanges(): boolean {
     return this.#planning.holdsChanges;
   }
 
-  /** Many results are outstanding. */
+  /** Whether so many results are outstanding that the status is written in batches. */
   get expectsManyResults(): boolean {
     return this.#engine.pendingOperations.size >= MANY_RESULTS;
   }
@@ -145,6 +147,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer !== undefined && isLeaving(nodeState(this.#writer.working, `${id}`));
   }
 
+  /** The operations that were dispatched and have no result yet. */
   get awaited(): readonly Operation[] {
     return this.#engine.pendingOperations.all.map(({ operation }) => operation);
   }
@@ -239,7 +242,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return propertiesIn(this.#configuration);
   }
 
-  /** Plans wait for only two commits, both for storage fencing: a cut-off mark, and the boot of a returned node. */
+  /**
+   * Whether planning must wait for a commit. It does so only for the two records of storage fencing: that a node was
+   * cut off, and the new boot of a node that has returned.
+   */
   get #awaitsStorageRecord(): boolean {
     if (this.#writer === undefined || this.#quorumState?.primary !== true) return false;
     const { working } = this.#writer;
@@ -280,7 +286,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         return this.#admission.obstacleTo(id) !== undefined;
       },
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
-      onAttempt: (name) => this.#engine.ownership.attempts(name, this.#nowMs),
+      onAttempt: (name) => this.#engine.ownership.onAttempt(name, this.#nowMs),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => {
@@ -318,16 +324,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const before = this.#quorumState;
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
-    this.#incarnations.standing(quorumState);
+    this.#incarnations.setQuorumState(quorumState);
     this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
-    this.#recovery?.run((log) => log.standing(quorumState));
+    this.#recovery?.run((log) => log.setQuorumState(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
+
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established) this.#stepDown();
       return;
     }
     if (!quorumState.established) return;
+
     const sameView = before?.view.id.number === quorumState.view.id.number && before.established;
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
@@ -357,6 +365,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const moment = momentAt(this.#nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes);
     this.#configuration = configurationAt(cib, moment);
     if (this.#configuration !== before) {
+      // The XML is the same, so a date rule has changed its result.
       const isByRule = this.#configuration.element === before.element;
       if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
       if (isByRule) this.#loops?.run((loops) => loops.restart());
@@ -368,10 +377,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const previous = this.#cib;
     this.#cib = cib;
     this.#incarnations.cib(cib);
+
+    // While another node coordinates a primary view, its record about this node is the one that counts.
     const { self } = this.#config;
     const follows = this.#quorumState?.established === true && this.#quorumState.primary && this.#writer === undefined;
     const own = follows ? this.#quorumState?.view.members.find(({ id }) => id === self) : undefined;
     if (own !== undefined) this.#incarnations.followOwn(cib, own.incarnation);
+
+    // On the coordinator, a change by anybody else calls for a new plan.
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
 
@@ -389,7 +402,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- fencing and requests ---
 
-  /** Also handled during view formation: a fenced incarnation stays fenced. */
+  /**
+   * Takes the outcome of a fence. It is remembered even while a view forms; the status is written only by a
+   * coordinator.
+   */
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     this.#fences.ended(record, ok, incarnation);
     this.#withContext((context) => {
@@ -440,24 +456,60 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- reconciliation ---
 
+  /** Runs after every input. Each phase works on the uncommitted status that the phases before it have written. */
   #advance(isTick: boolean): void {
     this.#withContext((context) => {
+      // A restarted member is about to join. A plan for the view without it would fence it.
       if (this.#rejoinGrace.deadlineMs(this.#nowMs) !== undefined) return;
 
-      // First, because a node loses its attributes when it is marked down.
-      recordKeptStates(context);
-      this.#syncNodeStates(context);
-      restoreAttributes(context);
-      this.#newPlugins.reprobe(context);
-      this.#fences.cancelObsolete(context.incarnationOf);
-      this.#engine.ownership.advance(context, !this.#planning.holdsReports);
-      this.#engine.dropLost(context);
-      if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
-      // Again after planning: a node that the plan releases must be recorded in the same change.
-      recordKeptServices(context);
-      recordKeptStates(context);
+      this.#reconcileStatus(context);
+      this.#dropObsoleteWork(context);
+      this.#planAndDispatch(context, isTick);
+      this.#recordLeavingNodes(context);
       if (this.#planning.isIdle) this.#recovery?.run((log) => log.idle(context));
     });
+    this.#flushStatus();
+  }
+
+  /** Phase 1: makes the status agree with the view and with the approved plugins. */
+  #reconcileStatus(context: ControllerContext): void {
+    // A leaving node's attributes are saved first, because the node loses them when it is marked down.
+    recordKeptStates(context);
+    this.#syncNodeStates(context);
+    restoreAttributes(context);
+    this.#newPlugins.reprobe(context);
+  }
+
+  /**
+   * Phase 2: cancels the fences of nodes that were admitted again, and fails the operations of incarnations that have
+   * ended. It needs the cut-off marks and open incarnations of phase 1, on which `context.incarnationOf` depends.
+   */
+  #dropObsoleteWork(context: ControllerContext): void {
+    this.#fences.cancelObsolete(context.incarnationOf);
+    // This may end the session of a remote node, whose operations are then dropped too.
+    this.#engine.ownership.advance(context, !this.#planning.holdsReports);
+    this.#engine.dropLost(context);
+  }
+
+  /**
+   * Phase 3: makes a plan if one is due, and starts the actions that are ready. The scheduler reads the status of phase
+   * 1. Without phase 2, actions would wait for operations whose results will never come.
+   */
+  #planAndDispatch(context: ControllerContext, isTick: boolean): void {
+    if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
+  }
+
+  /**
+   * Phase 4: records what leaving nodes keep running. Phase 3 may have given a node the permission to leave. The node
+   * exits when it sees that permission, so its records must be part of the same change.
+   */
+  #recordLeavingNodes(context: ControllerContext): void {
+    recordKeptServices(context);
+    recordKeptStates(context);
+  }
+
+  /** Phase 5: sends the edits of all phases to the kernel, unless the previous batch is still being committed. */
+  #flushStatus(): void {
     const request = this.#isActing()
       ? this.#writer?.flush(this.#nowMs, this.#engine.pendingOperations.size)
       : undefined;

@@ -1,5 +1,5 @@
-// Keeps the former definition of the containers that wait in a halted rollout. Otherwise each that fails or moves would
-// get the image that has halted it.
+// Keeps the former definition of the containers that a halted rollout has not replaced yet. Otherwise, such a container
+// would get the new image when it fails or moves, although that image has halted the rollout.
 //
 // A record in the configuration names, for each replica, the change that has replaced its definition. The definition
 // itself comes from the history, because its options may contain secrets.
@@ -28,12 +28,12 @@ import type { TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 
 /** A container as it was defined before a change. */
-interface Pin {
+interface FormerContainer {
   readonly change: number;
   readonly container: Primitive;
 }
 
-/** The graph of a plan, in which pinned containers start with their former parameters. Also updates the records. */
+/** The plan's graph, in which these containers start with their former parameters. Also updates the records. */
 export function withFormerContainers({ graph, rollouts = [] }: Plan, context: ControllerContext): TransitionGraph {
   const { writer } = context;
   const records = safetyRecords(writer.working).filter(({ kind }) => kind === FORMER_CONTAINERS);
@@ -42,18 +42,18 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
   for (const rollout of rollouts) bundles.set(rollout.bundle, rollout);
   if (bundles.size === 0) return graph;
 
-  const pinned = [...bundles].flatMap(([id, rollout]) => {
+  const containers = [...bundles].flatMap(([id, rollout]) => {
     const name = FORMER_CONTAINERS.name + id;
     const recorded = recordNamed(writer.working, name)?.pair.attributes["value"];
-    const pins = pinsOf(id, recorded?.split(" ").map(Number) ?? [], rollout, context);
-    const value = pins.some(Boolean) ? pins.map((pin) => pin?.change ?? 0).join(" ") : undefined;
+    const formers = formerContainersOf(id, recorded?.split(" ").map(Number) ?? [], rollout, context);
+    const value = formers.some(Boolean) ? formers.map((former) => former?.change ?? 0).join(" ") : undefined;
     if (context.primary && value !== recorded) writer.write([clusterRecordEdit(writer.working, name, value)]);
-    return pins.flatMap((pin) => pin?.container ?? []);
+    return formers.flatMap((former) => former?.container ?? []);
   });
 
   const synapses = graph.synapses.map((synapse) => {
     const { action } = synapse;
-    const former = action.operation === "start" && pinned.find(({ id }) => id === action.primitive?.id);
+    const former = action.operation === "start" && containers.find(({ id }) => id === action.primitive?.id);
     if (!former) return synapse;
 
     const meta = Object.entries(action.attributes).filter(([name]) => /^crm_/i.test(name));
@@ -62,8 +62,13 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
   return { ...graph, synapses };
 }
 
-/** By the index of the replica, like `recorded`. */
-function pinsOf(id: string, recorded: readonly number[], rollout: Rollout | undefined, context: ControllerContext) {
+/** The former definition of each replica that needs one, by its index. `recorded` has the change numbers, or 0. */
+function formerContainersOf(
+  id: string,
+  recorded: readonly number[],
+  rollout: Rollout | undefined,
+  context: ControllerContext,
+) {
   const cib = context.writer.working;
   const present = readBundle(cib, id, context);
   const log = context.config.storedLog?.();
@@ -76,7 +81,7 @@ function pinsOf(id: string, recorded: readonly number[], rollout: Rollout | unde
   const histories = nodeStates(cib)
     .flatMap(historiesOf)
     .filter((history) => ids.has(idOf(history)));
-  return present.replicas.map(({ container, ip, connection }, index): Pin | undefined => {
+  return present.replicas.map(({ container, ip, connection }, index): FormerContainer | undefined => {
     if (!recorded[index] && !rollout?.waiting?.includes(container.id)) return undefined;
 
     const latest = histories
@@ -102,7 +107,7 @@ function pinsOf(id: string, recorded: readonly number[], rollout: Rollout | unde
   });
 }
 
-/** The parameters of a container have no rules. */
+/** The parameters of a container have no rules, so any node serves to compare them. */
 const ANY_NODE = { name: "", attributes: new Map<string, string>() };
 
 function readBundle(cib: Element, id: string, { config, epochMs }: ControllerContext) {
@@ -112,7 +117,7 @@ function readBundle(cib: Element, id: string, { config, epochMs }: ControllerCon
   return bundle?.kind === "bundle" ? { ...bundle, definitions } : undefined;
 }
 
-/** By stored document and bundle. */
+/** The cache of `earlierVersions`, by stored CIB and bundle. */
 const knownVersions = memoize((_: Element) => new Map<string, ReadonlyMap<number, Element>>());
 
 /** The document before each change of a bundle, by the number of that change. Newest first. */

@@ -1,7 +1,9 @@
-// Clears the failed start of a file system whose disk was missing, once the node's preflight finds the disk.
+// Clears the failed start of a file system whose disk was missing, once the node's preflight check finds the disk.
 //
-// It is for a disk that comes up after its machine, and so has three limits. The file system ran nowhere. The failure is
-// recent: later, somebody may be restoring that disk. And each node gets one retry until the file system has run.
+// This is meant for a disk that comes up after its machine, and so has three limits:
+// - The file system must have run nowhere while the disk was missing.
+// - The failure must be recent. If the disk appears much later, somebody may be restoring it.
+// - Each node gets one retry until the file system has run.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
@@ -12,9 +14,9 @@ import { traitsOf } from "../../../model/plugins/traits.ts";
 import { hasNotReadyIn, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
 import { failurePolicyOf } from "../../../model/status/configured.ts";
 import type { ControllerContext } from "../effects.ts";
-import { clearingEdits, type Failure, isDown, recoveredFailures } from "./corrections.ts";
+import { clearingEdits, type Failure, recoveredFailures, runsNowhere } from "./corrections.ts";
 
-/** A storage array can boot for ten minutes after a power cut. */
+/** How long a failure counts as recent. A storage array can boot for ten minutes after a power cut. */
 const LATE_DISK_MS = 15 * 60_000;
 
 export class LateDisks {
@@ -34,7 +36,7 @@ export class LateDisks {
     const cib = context.writer.working;
     if (cib === this.#seen) return;
     this.#seen = cib;
-    this.#retried = this.#retried.filter(({ resource }) => isDown(cib, resource));
+    this.#retried = this.#retried.filter(({ resource }) => runsNowhere(cib, resource));
     if (this.#awaited.size === 0 && !nodeStates(cib).some(hasNotReadyIn)) return;
 
     const moment = momentAt(context.epochMs, context.config.timeZoneOffsetMinutes);
@@ -42,7 +44,7 @@ export class LateDisks {
       preflightOf(cib, resource, nodeState(cib, nodeId)?.attributes["uname"] ?? "", moment).state;
     const awaited = recoveredFailures(cib)
       .filter((failure) => this.#mayRetry(failure, context.epochMs) && isMountFailure(cib, failure, moment))
-      .filter((one) => this.#awaited.has(one.key) || (stateOf(one) === "not-ready" && isDown(cib, one.resource)));
+      .filter((one) => this.#awaited.has(one.key) || (stateOf(one) === "not-ready" && runsNowhere(cib, one.resource)));
     this.#awaited = new Set(awaited.map(({ key }) => key));
 
     const arrived = awaited.filter((failure) => stateOf(failure) === "ready");
@@ -59,7 +61,9 @@ export class LateDisks {
   }
 }
 
-/** With another `on-fail` than the default, the operator wants to decide. */
+/**
+ * Whether a file system has failed to start, with the default on-fail. With any other, the operator wants to decide.
+ */
 function isMountFailure(cib: Element, { resource, entry }: Failure, moment: Moment): boolean {
   const configuration = configurationAt(cib, moment);
   const primitive = primitivesById(configuration).get(baseId(resource));

@@ -33,7 +33,7 @@ function isFence({ kind, operation }: GraphAction): boolean {
   return kind === "cluster" && operation === "stonith";
 }
 
-/** For an action that waits for a fence. */
+/** Whether an action that waits for a fence is a stop or demotion that the fence itself performs. */
 function isImpliedByFence({ kind, operation }: GraphAction): boolean {
   return kind === "pseudo" && (operation === "stop" || operation === "demote");
 }
@@ -48,7 +48,7 @@ export class TransitionRun {
   readonly reason: string;
   readonly #steps = new Map<number, Step>();
   readonly #dependents = new Map<number, Step[]>();
-  /** Built lazily. */
+  /** The steps of each resource. Built on first use. */
   readonly #ofResources = new Map<string | undefined, Step[]>();
   /** Cluster actions, such as fences, are also in a list of their own. */
   readonly #ready = new ReadySteps<Step>();
@@ -120,14 +120,14 @@ export class TransitionRun {
     return this.#dependents.get(id)?.some(({ state }) => state === "waiting") === true;
   }
 
-  /** Ready or running. */
+  /** Whether the action is ready or running. */
   isOpen(id: number): boolean {
     const state = this.#steps.get(id)?.state;
     return state === "ready" || state === "started";
   }
 
   /** True if a probe of the node has no result yet. */
-  isBusyOn(nodeId: string): boolean {
+  awaitsProbeOn(nodeId: string): boolean {
     for (const { state, synapse } of this.#steps.values()) {
       const { action } = synapse;
       if (state === "confirmed" || state === "failed" || !isProbe(action)) continue;
@@ -170,18 +170,18 @@ export class TransitionRun {
 
   confirm(id: number): void {
     const step = this.#steps.get(id);
-    if (step === undefined || !this.#leave(step)) return;
+    if (step === undefined || !this.#leaveState(step)) return;
     this.#complete(step);
     this.#settlePseudo();
   }
 
   /**
-   * Dependent actions never start, unless the action has can_fail. If it `isNotified`, its post-notifications do, once
-   * the transition is aborted.
+   * Fails an action. Its dependents never start, unless it has can_fail. With `isNotified`, its post-notifications are
+   * still sent, once the transition is aborted.
    */
   fail(id: number, isNotified = false): void {
     const step = this.#steps.get(id);
-    if (step === undefined || !this.#leave(step)) return;
+    if (step === undefined || !this.#leaveState(step)) return;
     if (step.synapse.action.attributes["CRM_meta_can_fail"] === "true" || (isNotified && this.#isAborted)) {
       this.#complete(step);
       this.#settlePseudo();
@@ -201,14 +201,14 @@ export class TransitionRun {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;
       const isOwed = (priority >= INFINITY || implied.has(step)) && changesNothing(action);
-      if (!isOwed && this.#leave(step)) step.state = "failed";
+      if (!isOwed && this.#leaveState(step)) step.state = "failed";
     }
     this.#isAborted = true;
     for (const step of this.#unnotified.splice(0)) this.#complete(step);
     this.#settlePseudo();
   }
 
-  /** Returns the fences that have taken their node down. */
+  /** Confirms the fences of nodes that are off, and fails all others. Returns the confirmed ones. */
   #settleFences(isOff: (nodeId: string) => boolean): Step[] {
     const fences = [...this.#steps.values()].filter(({ synapse }) => isFence(synapse.action));
     const downing = fences.filter(({ synapse }) => fenceActionOf(synapse.action) !== "on");
@@ -235,7 +235,8 @@ export class TransitionRun {
     return found;
   }
 
-  #leave(step: Step): boolean {
+  /** Takes a step out of the counts and queues of its state. Returns false if it has ended already. */
+  #leaveState(step: Step): boolean {
     if (step.state === "confirmed" || step.state === "failed") return false;
     if (step.state === "started") this.#startedCount -= 1;
     if (step.state === "ready") this.#unready(step, "failed");
@@ -268,7 +269,7 @@ export class TransitionRun {
     if (kind === "cluster") this.#readyOfCluster.add(step);
   }
 
-  /** Each round confirms an action, so the graph's size bounds the loop. */
+  /** Confirms the ready pseudo actions, and those that become ready by that. The graph's size bounds the loop. */
   #settlePseudo(): void {
     for (let step = this.#pseudo.first; step !== undefined; step = this.#pseudo.first) {
       this.#complete(step);

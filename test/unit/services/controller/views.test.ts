@@ -1,5 +1,5 @@
 // Tests the controller across view changes: what ends, what is requested again, and what it inherits from another
-// coordinator.
+// coordinator. The plans are scripted (harness.ts). The resources a and b are related, and c is not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,10 +9,10 @@ test("a node may not leave while one of its probes is pending", () => {
   const leave: Step = { id: 1, kind: "cluster", operation: "do_shutdown", node: "n2", nodeId: "2" };
   const target = { attributes: { CRM_meta_op_target_rc: "7" } };
   const harness = started([leave, resource(2, "monitor", "a", 2, target), resource(3, "monitor", "a", 3, target)]);
-  const isLetGo = () => harness.events.some((text) => text.includes("is leaving"));
-  assert.equal(isLetGo(), false);
+  const mayLeave = () => harness.events.some((text) => text.includes("is leaving"));
+  assert.equal(mayLeave(), false);
   harness.result(0, 7);
-  assert.equal(isLetGo(), true, "what is looked at elsewhere does not keep it");
+  assert.equal(mayLeave(), true, "the pending probe on n3 does not keep n2");
 });
 
 test("nothing is activated in a view that is not primary", () => {
@@ -73,7 +73,7 @@ test("an operation of an earlier coordinator counts as pending until its result 
   harness.busy.set(2, [stop]);
   harness.plans.push([resource(1, "start", "b", 3), resource(2, "start", "c", 3)]);
   harness.view([1, 2, 3]);
-  assert.deepEqual(harness.operations, ["n3 start c"], "b has to do with a, c has not");
+  assert.deepEqual(harness.operations, ["n3 start c"], "b is related to a, and c is not");
   harness.plans.push([resource(1, "start", "b", 3)]);
   const ended = { callId: 9, rc: 0, status: "done", reason: "", startedEpochMs: 0, execTimeMs: 1, queueTimeMs: 0 };
   harness.give({
@@ -85,8 +85,8 @@ test("an operation of an earlier coordinator counts as pending until its result 
 
 test("an operation lost in a view change is planned again and does not count as failed", () => {
   const harness = started([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);
-  const onItsWay = harness.sent.filter(({ to }) => to === 3).map(({ operation }) => operation);
-  harness.busy.set(3, onItsWay);
+  const received = harness.sent.filter(({ to }) => to === 3).map(({ operation }) => operation);
+  harness.busy.set(3, received);
   harness.plans.push([resource(1, "start", "c", 3)], [resource(1, "start", "a", 2)]);
   harness.view([1, 2, 3]);
   assert.deepEqual(harness.operations, ["n2 start a", "n3 start c", "n2 start a"]);
@@ -119,14 +119,14 @@ test("the coordinator commits the list of votes and follows the configuration, a
   assert.ok(harness.events.some((text) => text.includes("the votes change")));
 });
 
-test("a receipt goes to the incarnation that reported, not to a later one with results of its own", () => {
+test("a result is not acknowledged if its node has restarted before the commit", () => {
   const harness = new Harness();
   harness.holdCommits = true;
   harness.plans.push([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);
   harness.view([1, 2, 3]);
   harness.result(0, 0, { status: "cancelled" });
   harness.result(1, 0, { status: "cancelled" });
-  harness.lives.set(2, 2);
+  harness.incarnations.set(2, 2);
   harness.holdCommits = false;
   harness.view([1, 2, 3]);
   const noted = harness.effects.flatMap((effect) =>
