@@ -1,5 +1,5 @@
 // Derives a node's footprint from the CIB: what may still be running on that member or remote node. The footprint
-// alone decides whether it is safe to take over the node's services. See docs/internals/node-states.md.
+// alone decides whether it is safe to take over the node's services. See runtime/services/controller/node-states.md.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";

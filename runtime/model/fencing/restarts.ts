@@ -1,6 +1,6 @@
 // Reads what a member reports after it has restarted without a clean stop, and decides whether probes can replace its
 // fence. They can if the node has its start records (its own list of the services that it started), and each probe
-// gives an answer. See docs/internals/node-states.md.
+// gives an answer. See runtime/services/controller/node-states.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
