@@ -4,7 +4,7 @@
 import { addRow, type Home, type Inventory } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Node } from "./state.ts";
-import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./survey.ts";
+import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./drafts.ts";
 
 /** The rows of an anonymous clone that have been given to nodes. */
 interface Claims {

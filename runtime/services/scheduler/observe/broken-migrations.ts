@@ -14,7 +14,7 @@ import { verdictOf } from "../../../model/history/verdict.ts";
 import { operationOf } from "../define/operations.ts";
 import { factOn } from "./queries.ts";
 import type { Fact, Instance, Node, Observation } from "./state.ts";
-import { type FactDraft, failureOf, type InstanceDraft, isActive, type Survey } from "./survey.ts";
+import { type FactDraft, failureOf, type InstanceDraft, isActive, type Survey } from "./drafts.ts";
 
 export function awaitsProbe({ node, history }: Fact): boolean {
   return history?.attributes[FAILED_MIGRATION] !== undefined && node.presence === "online";

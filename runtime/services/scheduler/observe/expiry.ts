@@ -5,7 +5,7 @@ import { verdictOf } from "../../../model/history/verdict.ts";
 import type { Primitive } from "../define/definitions.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Node } from "./state.ts";
-import { recheckAt, type Survey } from "./survey.ts";
+import { recheckAt, type Survey } from "./drafts.ts";
 
 export interface Expiry {
   /** The fail count that still holds. */

@@ -17,7 +17,7 @@ import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
-import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
+import { type FactDraft, failureOf, type History, isActive, type Survey } from "./drafts.ts";
 
 /** A fact that is not yet bound to an instance. */
 export interface Reading {

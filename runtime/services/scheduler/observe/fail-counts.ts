@@ -6,7 +6,7 @@ import { lacksKey } from "../../../model/records/remote-access.ts";
 import { addScores, parseScore } from "../../../model/values/score.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Node } from "./state.ts";
-import { ensureFact } from "./survey.ts";
+import { ensureFact } from "./drafts.ts";
 
 export interface FailCount {
   readonly count: number;

@@ -24,7 +24,7 @@ import {
   isActive,
   type NodeDraft,
   type Survey,
-} from "./survey.ts";
+} from "./drafts.ts";
 
 export interface Reader extends Binder {
   readonly survey: Survey;

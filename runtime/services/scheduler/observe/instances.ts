@@ -4,7 +4,7 @@ import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { copiesOf, isAnonymous, isUnreadable, requiresFencing } from "./queries.ts";
 import type { Fact, Instance } from "./state.ts";
-import { type FactDraft, type InstanceDraft, isActive, recheckAt, type ServiceDraft, type Survey } from "./survey.ts";
+import { type FactDraft, type InstanceDraft, isActive, recheckAt, type ServiceDraft, type Survey } from "./drafts.ts";
 
 /** Returns all instances in their final order. */
 export function completeInstances(

@@ -8,7 +8,7 @@ import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../../model/history/entries.t
 import { partsOf, primitivesWithin } from "../define/define.ts";
 import type { Definition, Definitions, Primitive } from "../define/definitions.ts";
 import { sketchedPrimitive } from "../define/primitive.ts";
-import type { InstanceDraft, RowDraft, ServiceDraft } from "./survey.ts";
+import type { InstanceDraft, RowDraft, ServiceDraft } from "./drafts.ts";
 
 /** Where a primitive is configured. */
 export interface Home {

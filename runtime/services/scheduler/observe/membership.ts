@@ -4,7 +4,7 @@
 import { isInMembership } from "../../../model/cib/sections.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Distrust, Node } from "./state.ts";
-import { distrust, type NodeDraft, recheckAt, type Survey } from "./survey.ts";
+import { distrust, type NodeDraft, recheckAt, type Survey } from "./drafts.ts";
 
 /** What the status section says of a member. */
 interface Signs {

@@ -13,7 +13,7 @@ import {
   isActive,
   type NodeDraft,
   type Survey,
-} from "./survey.ts";
+} from "./drafts.ts";
 
 /** The other node of a migration, and the resource's history there. */
 export interface Peer {

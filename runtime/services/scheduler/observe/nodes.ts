@@ -8,7 +8,7 @@ import type { Definitions, Primitive } from "../define/definitions.ts";
 import { utilizationOf } from "../define/primitive.ts";
 import { seenStates } from "./sessions.ts";
 import type { Node } from "./state.ts";
-import type { NodeDraft } from "./survey.ts";
+import type { NodeDraft } from "./drafts.ts";
 
 interface Identity {
   readonly id: string;

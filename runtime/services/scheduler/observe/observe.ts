@@ -15,7 +15,7 @@ import { observeReplicas } from "./outdated-replicas.ts";
 import { problemsOf } from "./problems.ts";
 import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation, Ticket } from "./state.ts";
-import { distrust, type NodeDraft, type Survey } from "./survey.ts";
+import { distrust, type NodeDraft, type Survey } from "./drafts.ts";
 
 /** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {

@@ -3,7 +3,7 @@
 import { RESTART_REQUESTED } from "../../../model/edits/restart.ts";
 import { containerOf } from "./queries.ts";
 import type { Fact, Row } from "./state.ts";
-import type { RowDraft, ServiceDraft } from "./survey.ts";
+import type { RowDraft, ServiceDraft } from "./drafts.ts";
 
 /** Its container must be recreated, and can wait. With another address or port, no member could reach it meanwhile. */
 export function isOutdated(row: Row): boolean {

@@ -3,7 +3,7 @@
 // member, and the node would be fenced or its services restarted.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
-import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
 
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
 const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);

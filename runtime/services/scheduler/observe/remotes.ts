@@ -14,7 +14,7 @@ import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasFailed, isActiveOn, stillResponds } from "./queries.ts";
 import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
-import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
 
 export interface LinkDraft {
   readonly connection: InstanceDraft;

@@ -9,7 +9,7 @@ import { parseBoolean } from "../../../model/values/text.ts";
 import { isActive as mayRun } from "../../controller/status/history.ts";
 import { hasSessionRecord, isUnseen, ownerOf, remoteState } from "../../remote/node-state.ts";
 import { isGivenUp, lastChange } from "./ownership.ts";
-import { type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+import { type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
 
 /** A node for which only an epoch has been issued counts as one without a state. */
 export function seenStates(cib: Element): Element[] {

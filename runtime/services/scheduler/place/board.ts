@@ -11,7 +11,7 @@ import { isPinned, limitsOf } from "./holds.ts";
 import { take, unavailability } from "./nodes.ts";
 import type { Assignment, Holds, Limit, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
-import { type Standing, standingOf } from "./standing.ts";
+import { type Standing, standingOf } from "./fixed-terms.ts";
 import { add, ban, copyOf, type Sheet, scoreOn, sheetOf } from "./terms.ts";
 
 export interface Board {
