@@ -1,20 +1,20 @@
 // Decides which instance a history belongs to. The copies of an anonymous clone are interchangeable, so their histories
 // bear no number.
 
+import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./drafts.ts";
 import { addRow, type Home, type Inventory } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Node } from "./state.ts";
-import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./drafts.ts";
 
 /** The rows of an anonymous clone that have been given to nodes. */
-interface Claims {
+interface TakenRows {
   readonly byNode: Map<Node, RowDraft[]>;
   readonly taken: Set<RowDraft>;
 }
 
 export interface Binder {
   readonly inventory: Inventory;
-  readonly claims: Map<ServiceDraft, Claims>;
+  readonly takenRows: Map<ServiceDraft, TakenRows>;
 }
 
 /** An anonymous copy gets the first row that is active nowhere as yet. `disposable` facts get a surplus row. */
@@ -43,25 +43,25 @@ function numberedRow(inventory: Inventory, { service }: Home, historyId: string)
 /** The members of a cloned group on one node share a row. */
 function anonymousRow(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): RowDraft {
   const { service, primitive } = home;
-  const claims = binder.claims.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
-  binder.claims.set(service, claims);
+  const rows = binder.takenRows.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
+  binder.takenRows.set(service, rows);
 
   const isVacant = (row: RowDraft): boolean =>
     !row.instances.some(
       (copy) => copy.primitive === primitive && copy.facts.some((other) => other.node === fact.node && isActive(other)),
     );
-  const claimed = claims.byNode.get(fact.node) ?? [];
-  const shared = claimed.find(isVacant);
+  const onNode = rows.byNode.get(fact.node) ?? [];
+  const shared = onNode.find(isVacant);
   if (shared !== undefined) return shared;
 
-  const needsSurplus = disposable || service.definition.kind === "bundle" || claimed.length > 0;
+  const needsSurplus = disposable || service.definition.kind === "bundle" || onNode.length > 0;
   const row =
-    service.rows.find((row) => !claims.taken.has(row) && (row.surplus || !needsSurplus)) ??
+    service.rows.find((row) => !rows.taken.has(row) && (row.surplus || !needsSurplus)) ??
     addRow(binder.inventory, service, service.rows.length);
 
   if (isActive(fact)) {
-    claims.taken.add(row);
-    claims.byNode.set(fact.node, [...claimed, row]);
+    rows.taken.add(row);
+    rows.byNode.set(fact.node, [...onNode, row]);
   }
   return row;
 }

@@ -12,9 +12,9 @@ import {
 } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { operationOf } from "../define/operations.ts";
+import { type FactDraft, failureOf, type InstanceDraft, isActive, type ObservationDraft } from "./drafts.ts";
 import { factOn } from "./queries.ts";
 import type { Fact, Instance, Node, Observation } from "./state.ts";
-import { type FactDraft, failureOf, type InstanceDraft, isActive, type Survey } from "./drafts.ts";
 
 export function awaitsProbe({ node, history }: Fact): boolean {
   return history?.attributes[FAILED_MIGRATION] !== undefined && node.presence === "online";
@@ -50,8 +50,8 @@ export function mustNotMigrate({ active: [fact, second], migrations }: Instance,
 }
 
 /** Corrects the findings of migrations.ts. */
-export function observeBrokenMigration(survey: Survey, instance: InstanceDraft): void {
-  const facts = instance.facts.filter(({ node }) => node.presence === "online" && !survey.distrusted.has(node));
+export function observeBrokenMigration(draft: ObservationDraft, instance: InstanceDraft): void {
+  const facts = instance.facts.filter(({ node }) => node.presence === "online" && !draft.distrusted.has(node));
 
   // Until its probe, the end that has reported the failure is taken to have the service. Each result brings a new plan.
   const isFound = facts.some((fact) => !awaitsProbe(fact) && isHealthy(fact) && wasProbedLast(fact));
@@ -67,15 +67,21 @@ export function observeBrokenMigration(survey: Survey, instance: InstanceDraft):
 
     const { migrate_source: source, migrate_target: target } = failure.element.attributes;
     const ends = facts.filter(({ node, history }) => history && (node.name === source || node.name === target));
-    if (ends.every((end) => awaitsProbe(end) || wasProbedLast(end))) judgeEnds(survey, instance, fact, failure, ends);
+    if (ends.every((end) => awaitsProbe(end) || wasProbedLast(end))) judgeEnds(draft, instance, fact, failure, ends);
   }
 }
 
-function judgeEnds(survey: Survey, instance: InstanceDraft, fact: FactDraft, failure: Entry, ends: FactDraft[]): void {
+function judgeEnds(
+  draft: ObservationDraft,
+  instance: InstanceDraft,
+  fact: FactDraft,
+  failure: Entry,
+  ends: FactDraft[],
+): void {
   const copies = ends.filter(isActive);
   if (copies.length === 1 && copies.every(isHealthy)) return;
 
-  if (operationOf(survey.definitions, instance.primitive, failure.operation, 0).onFail === "block") {
+  if (operationOf(draft.definitions, instance.primitive, failure.operation, 0).onFail === "block") {
     fact.failed = { failure: failureOf(failure), recovery: "block" };
     return;
   }

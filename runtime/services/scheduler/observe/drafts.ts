@@ -37,7 +37,7 @@ export interface History {
   readonly entries: readonly Entry[];
 }
 
-export interface Survey {
+export interface ObservationDraft {
   readonly definitions: Definitions;
   readonly distrusted: Map<Node, Distrust>;
   readonly failures: Observation["failures"][number][];
@@ -45,13 +45,13 @@ export interface Survey {
 }
 
 /** The first reason stands. */
-export function distrust(survey: Survey, node: Node, reason: Distrust): void {
-  if (!survey.distrusted.has(node)) survey.distrusted.set(node, reason);
+export function distrust(draft: ObservationDraft, node: Node, reason: Distrust): void {
+  if (!draft.distrusted.has(node)) draft.distrusted.set(node, reason);
 }
 
-export function recheckAt(survey: Survey, epochSeconds: number): void {
-  if (epochSeconds <= survey.definitions.nowEpochSeconds) return;
-  survey.recheckAtEpochSeconds = Math.min(epochSeconds, survey.recheckAtEpochSeconds ?? epochSeconds);
+export function recheckAt(draft: ObservationDraft, epochSeconds: number): void {
+  if (epochSeconds <= draft.definitions.nowEpochSeconds) return;
+  draft.recheckAtEpochSeconds = Math.min(epochSeconds, draft.recheckAtEpochSeconds ?? epochSeconds);
 }
 
 export function failureOf({ operation, intervalMs, result, status, element }: Entry): Failure {

@@ -7,8 +7,8 @@ import { plainResult } from "../../../model/history/verdict.ts";
 import { changeOf } from "../define/changes.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { findOperation } from "../define/operations.ts";
-import type { Fact, Monitor } from "./state.ts";
 import type { History } from "./drafts.ts";
+import type { Fact, Monitor } from "./state.ts";
 
 export interface Drift {
   readonly changed: Fact["changed"];

@@ -3,9 +3,9 @@
 import { type Entry, STATUS } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import type { Primitive } from "../define/definitions.ts";
+import { type ObservationDraft, recheckAt } from "./drafts.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Node } from "./state.ts";
-import { recheckAt, type Survey } from "./drafts.ts";
 
 export interface Expiry {
   /** The fail count that still holds. */
@@ -17,13 +17,13 @@ export interface Expiry {
 
 /** `remote` is the node that the primitive connects to, if any. */
 export function expiryOf(
-  survey: Survey,
+  draft: ObservationDraft,
   primitive: Primitive,
   entries: readonly Entry[],
   { count, lastEpochSeconds }: FailCount,
   remote: Node | undefined,
 ): Expiry {
-  const { nowEpochSeconds, properties } = survey.definitions;
+  const { nowEpochSeconds, properties } = draft.definitions;
   const { reconnectMs } = primitive;
   const timeoutSeconds = Math.round(primitive.settings.failureTimeoutMs / 1000);
   const isLasting = timeoutSeconds === 0 || (count > 0 && isBlocked(primitive, entries));
@@ -31,7 +31,7 @@ export function expiryOf(
 
   const isTimed = count > 0 && lastEpochSeconds > 0;
   const failCount = isTimed && nowEpochSeconds > lastEpochSeconds + timeoutSeconds ? 0 : count;
-  if (isTimed) recheckAt(survey, lastEpochSeconds + timeoutSeconds + 1);
+  if (isTimed) recheckAt(draft, lastEpochSeconds + timeoutSeconds + 1);
 
   // A lost remote node is fenced before the connection is tried again.
   const awaitsFence = reconnectMs > 0 && properties.fencingEnabled && remote?.fenced === false;

@@ -11,13 +11,13 @@ import { lacksKey } from "../../../model/records/remote-access.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
+import { type FactDraft, failureOf, type History, isActive, type ObservationDraft } from "./drafts.ts";
 import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
-import { type FactDraft, failureOf, type History, isActive, type Survey } from "./drafts.ts";
 
 /** A fact that is not yet bound to an instance. */
 export interface Reading {
@@ -29,36 +29,36 @@ export interface Reading {
 
 /** `nodes` are by name. */
 export function readFact(
-  survey: Survey,
+  draft: ObservationDraft,
   home: Home,
   history: History,
   failures: FailCount,
   nodes: ReadonlyMap<string, Node>,
 ): Reading {
-  const { definitions } = survey;
+  const { definitions } = draft;
   const { primitive, service } = home;
   const { node, entries } = history;
 
   const remote = primitive.connectsTo === undefined ? undefined : nodes.get(primitive.connectsTo);
-  const expiry = expiryOf(survey, primitive, entries, failures, remote);
+  const expiry = expiryOf(draft, primitive, entries, failures, remote);
   const state = replay(entries, {
     promotable: service.pool?.promotable === true && primitive.implicit === undefined,
     managed: primitive.settings.managed,
     hasExpired: expiry.hasExpired,
     recoveryOf: (failure) =>
-      sparedAt(survey, primitive, node, failure) || fenceFor(definitions, primitive, node, failure) === "waits"
+      sparedAt(draft, primitive, node, failure) || fenceFor(definitions, primitive, node, failure) === "waits"
         ? "block"
         : recoveryOf(definitions, primitive, node, failure),
   });
   const { pending } = state;
-  const spared = state.failed && sparedAt(survey, primitive, node, state.failed.entry);
+  const spared = state.failed && sparedAt(draft, primitive, node, state.failed.entry);
   // What was only probed blocks itself and its dependents, but neither its prerequisites nor a shutdown.
   const role = spared === "probe" ? "Stopped" : state.role;
   const uncallable = state.failed === undefined && isUncallable(state.degraded?.element.attributes["exit-reason"]);
   // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it
   // was.
   const isGone = node.presence === "offline" && (node.kind !== "remote" || definitions.properties.fencingEnabled);
-  const isMoot = state.failed !== undefined && ((isGone && spared !== "probe") || survey.distrusted.has(node));
+  const isMoot = state.failed !== undefined && ((isGone && spared !== "probe") || draft.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;
   const active = isActive(state);
   const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
@@ -110,8 +110,13 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 
-function sparedAt(survey: Survey, primitive: Primitive, node: Node, { element: entry }: Entry): Progress | undefined {
-  const { definitions, distrusted } = survey;
+function sparedAt(
+  draft: ObservationDraft,
+  primitive: Primitive,
+  node: Node,
+  { element: entry }: Entry,
+): Progress | undefined {
+  const { definitions, distrusted } = draft;
   if (primitive.connectsTo !== undefined) return undefined;
 
   const hasLeft = node.kind === "member" && node.presence === "offline" && !distrusted.has(node);

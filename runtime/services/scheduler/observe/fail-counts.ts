@@ -4,9 +4,9 @@
 import { baseId } from "../../../model/cib/resources.ts";
 import { lacksKey } from "../../../model/records/remote-access.ts";
 import { addScores, parseScore } from "../../../model/values/score.ts";
+import { ensureFact } from "./drafts.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Node } from "./state.ts";
-import { ensureFact } from "./drafts.ts";
 
 export interface FailCount {
   readonly count: number;

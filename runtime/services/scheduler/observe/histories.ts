@@ -7,6 +7,15 @@ import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isLocked } from "../../../model/records/shutdown-lock.ts";
 import { type Binder, bind } from "./binding.ts";
 import { awaitsProbe, observeBrokenMigration } from "./broken-migrations.ts";
+import {
+  distrust,
+  type FactDraft,
+  failureOf,
+  type InstanceDraft,
+  isActive,
+  type NodeDraft,
+  type ObservationDraft,
+} from "./drafts.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { guestHoldOn } from "./guest-holds.ts";
@@ -16,18 +25,9 @@ import { observeOwnership } from "./ownership.ts";
 import { factOn, instancesIn, isAnonymous, requiresFencing } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
 import { hasSession, ownerAmong } from "./sessions.ts";
-import {
-  distrust,
-  type FactDraft,
-  failureOf,
-  type InstanceDraft,
-  isActive,
-  type NodeDraft,
-  type Survey,
-} from "./drafts.ts";
 
 export interface Reader extends Binder {
-  readonly survey: Survey;
+  readonly draft: ObservationDraft;
   /** By name. */
   readonly nodes: ReadonlyMap<string, NodeDraft>;
   readonly links: ReadonlyMap<NodeDraft, LinkDraft>;
@@ -41,7 +41,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     for (const reading of readingsOn(reader, node)) {
       const instance = attach(reader, reading);
       if (instance === undefined) continue;
-      if (hasSession(reader.survey, instance)) {
+      if (hasSession(reader.draft, instance)) {
         // With a single holder and no migration, the owner makes no difference.
         if (hasMigrated(reading) || instance.facts.filter(isActive).length > 1) connections.add(instance);
       } else if (hasMigrated(reading) || awaitsProbe(reading.fact)) migrated.push([instance, reading]);
@@ -54,10 +54,10 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     const node = name === undefined ? undefined : reader.nodes.get(name);
     return node && { node, entries: (node.state && historiesIn(node.state))?.get(historyId)?.entries ?? NONE };
   };
-  for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
-  for (const instance of new Map(migrated).keys()) observeBrokenMigration(reader.survey, instance);
+  for (const [instance, reading] of migrated) observeMigration(reader.draft, instance, reading, peerOf);
+  for (const instance of new Map(migrated).keys()) observeBrokenMigration(reader.draft, instance);
   for (const connection of connections)
-    observeOwnership(reader.survey, connection, ownerAmong(nodes, connection, reader.survey.definitions.cib));
+    observeOwnership(reader.draft, connection, ownerAmong(nodes, connection, reader.draft.definitions.cib));
 }
 
 /** Adds the fail counts that have no history. */
@@ -70,7 +70,7 @@ export function readBareFailCounts(reader: Reader): void {
       const isCounted = isAnonymous(home) ? id === home.primitive.id : reader.inventory.instances.has(id);
       if (!isCounted || hasFactOn(reader, home, id, node)) continue;
       const history = { id, node, element: undefined, entries: NONE };
-      attach(reader, readFact(reader.survey, home, history, failures, reader.nodes));
+      attach(reader, readFact(reader.draft, home, history, failures, reader.nodes));
     }
   }
 }
@@ -91,12 +91,12 @@ const historiesIn = memoize((state: Element) => {
 });
 
 function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
-  const { survey, inventory } = reader;
-  const { fencingEnabled, shutdownLock } = survey.definitions.properties;
+  const { draft, inventory } = reader;
+  const { fencingEnabled, shutdownLock } = draft.definitions.properties;
   // Without fencing, nothing is taken to run on a node that is away, unless it left in maintenance with its services
   // running. Its shutdown locks count all the same.
   const isAway = !fencingEnabled && node.presence === "offline" && !isConnected(reader.links.get(node));
-  const hasKept = isAway && node.maintenance && nodeRecord(survey.definitions.cib, node.id, KEPT_STATE) !== undefined;
+  const hasKept = isAway && node.maintenance && nodeRecord(draft.definitions.cib, node.id, KEPT_STATE) !== undefined;
   const hasOnlyLocks = isAway && !hasKept;
   if (node.state === undefined || (hasOnlyLocks && !shutdownLock)) return [];
 
@@ -105,15 +105,15 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   for (const { id, element, entries } of historiesIn(node.state).values()) {
     if ((hasOnlyLocks || entries.length === 0) && !isLocked(element)) continue;
 
-    const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));
+    const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(draft.definitions, element));
     const failures = failCounts.get(isAnonymous(home) ? home.primitive.id : id) ?? NO_FAILURES;
-    readings.push(readFact(survey, home, { id, node, element, entries }, failures, reader.nodes));
+    readings.push(readFact(draft, home, { id, node, element, entries }, failures, reader.nodes));
   }
   return readings;
 }
 
 function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
-  const { survey } = reader;
+  const { draft } = reader;
   const { home, fact } = reading;
   const { node } = fact;
 
@@ -125,12 +125,12 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   if (instance === undefined) return undefined;
 
   addFact(instance, fact);
-  for (const failure of fact.failures) survey.failures.push({ instance, node, failure });
+  for (const failure of fact.failures) draft.failures.push({ instance, node, failure });
 
   const { failed } = reading.replay;
   if (failed?.recovery === "standby") node.standby = "on-fail";
   if (failed?.recovery === "fence") {
-    distrust(survey, node, {
+    distrust(draft, node, {
       kind: "failed-operation",
       instance,
       failure: failureOf(failed.entry),
@@ -155,8 +155,8 @@ function addFact(instance: InstanceDraft, fact: FactDraft): void {
 }
 
 /** A node that has left with an instance still active is fenced, unless the cluster would not recover that instance. */
-function judgeAbsentNode({ survey, links, inventory }: Reader, instance: InstanceDraft, node: NodeDraft): void {
-  const { fencingEnabled, stopRemoved } = survey.definitions.properties;
+function judgeAbsentNode({ draft, links, inventory }: Reader, instance: InstanceDraft, node: NodeDraft): void {
+  const { fencingEnabled, stopRemoved } = draft.definitions.properties;
   const isLeftAlone = !instance.primitive.settings.managed || (instance.service.orphan && !stopRemoved);
   const isInMaintenance = instance.facts.some((fact) => isActive(fact) && fact.node.maintenance);
   if (!fencingEnabled || isLeftAlone || isInMaintenance) return;
@@ -164,9 +164,9 @@ function judgeAbsentNode({ survey, links, inventory }: Reader, instance: Instanc
   // A connection that was left with its machine shares the hold.
   const host = inventory.instances.get(instance.primitive.hostedBy ?? "");
   const held = instance.primitive.connectsTo === undefined ? instance : (host ?? instance);
-  if (node.kind === "member" && guestHoldOn(survey.definitions, held, node) !== undefined) return;
+  if (node.kind === "member" && guestHoldOn(draft.definitions, held, node) !== undefined) return;
 
   // A remote node can be reached again if its connection has merely been stopped.
   const connection = node.kind === "remote" ? links.get(node)?.connection : undefined;
-  if (connection === undefined || isBroken(connection)) distrust(survey, node, { kind: "still-active", instance });
+  if (connection === undefined || isBroken(connection)) distrust(draft, node, { kind: "still-active", instance });
 }

@@ -2,13 +2,20 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
+import {
+  type FactDraft,
+  type InstanceDraft,
+  isActive,
+  type ObservationDraft,
+  recheckAt,
+  type ServiceDraft,
+} from "./drafts.ts";
 import { copiesOf, isAnonymous, isUnreadable, requiresFencing } from "./queries.ts";
 import type { Fact, Instance } from "./state.ts";
-import { type FactDraft, type InstanceDraft, isActive, recheckAt, type ServiceDraft, type Survey } from "./drafts.ts";
 
 /** Returns all instances in their final order. */
 export function completeInstances(
-  survey: Survey,
+  draft: ObservationDraft,
   services: readonly ServiceDraft[],
   frozenByTicket: ReadonlySet<string>,
 ): Instance[] {
@@ -16,10 +23,10 @@ export function completeInstances(
   for (const row of flatMap(services, ({ rows }) => rows)) {
     for (const instance of row.instances) {
       instance.index = instances.push(instance) - 1;
-      instance.active = activeFacts(survey, instance);
-      instance.multiplyActive = isMultiplyActive(survey, instance);
-      instance.frozen = frozenBy(survey, instance) ?? (frozenByTicket.has(instance.id) ? "ticket" : undefined);
-      observeLock(survey, instance);
+      instance.active = activeFacts(draft, instance);
+      instance.multiplyActive = isMultiplyActive(draft, instance);
+      instance.frozen = frozenBy(draft, instance) ?? (frozenByTicket.has(instance.id) ? "ticket" : undefined);
+      observeLock(draft, instance);
       if (instance.frozen !== undefined) for (const fact of instance.facts) fact.forgiven = undefined;
     }
 
@@ -36,27 +43,27 @@ export function completeInstances(
   return instances;
 }
 
-function isReachable({ distrusted }: Survey, { node }: Fact): boolean {
+function isReachable({ distrusted }: ObservationDraft, { node }: Fact): boolean {
   return node.presence === "online" && !distrusted.has(node);
 }
 
 /** Those on reachable nodes come first. */
-function activeFacts(survey: Survey, { facts }: InstanceDraft): Fact[] {
+function activeFacts(draft: ObservationDraft, { facts }: InstanceDraft): Fact[] {
   const active = facts.filter(isActive);
-  if (active.length > 1) active.sort((a, b) => Number(isReachable(survey, b)) - Number(isReachable(survey, a)));
+  if (active.length > 1) active.sort((a, b) => Number(isReachable(draft, b)) - Number(isReachable(draft, a)));
   return active;
 }
 
-function isMultiplyActive(survey: Survey, instance: Instance): boolean {
+function isMultiplyActive(draft: ObservationDraft, instance: Instance): boolean {
   const { active, migrations } = instance;
   if (active.length < 2) return false;
 
-  const counted = requiresFencing(instance) ? active : active.filter((fact) => isReachable(survey, fact));
+  const counted = requiresFencing(instance) ? active : active.filter((fact) => isReachable(draft, fact));
   return counted.length > (migrations.some(({ kind }) => kind === "half-done") ? 2 : 1);
 }
 
 function frozenBy(
-  { definitions }: Survey,
+  { definitions }: ObservationDraft,
   { service, primitive, facts, active, multiplyActive, migrations, ignoresMaintenance }: Instance,
 ): Instance["frozen"] {
   const { settings } = primitive;
@@ -74,8 +81,8 @@ function frozenBy(
  * With shutdown-lock, a resource that a node's shutdown stops waits for that node to return. `instance.active` must be
  * complete.
  */
-function observeLock(survey: Survey, instance: InstanceDraft): void {
-  const { properties, nowEpochSeconds } = survey.definitions;
+function observeLock(draft: ObservationDraft, instance: InstanceDraft): void {
+  const { properties, nowEpochSeconds } = draft.definitions;
   const { isFenceDevice, connectsTo } = instance.primitive;
   if (!properties.shutdownLock || instance.service.pool !== undefined || isFenceDevice || connectsTo !== undefined) {
     return;
@@ -84,7 +91,7 @@ function observeLock(survey: Survey, instance: InstanceDraft): void {
   const limitSeconds = Math.round(properties.shutdownLockMs / 1000);
   const lock = (fact: FactDraft, epochSeconds: number): void => {
     fact.lockedAtEpochSeconds = epochSeconds;
-    if (limitSeconds > 0) recheckAt(survey, epochSeconds + limitSeconds + 1);
+    if (limitSeconds > 0) recheckAt(draft, epochSeconds + limitSeconds + 1);
   };
 
   for (const fact of instance.facts) {
@@ -94,7 +101,7 @@ function observeLock(survey: Survey, instance: InstanceDraft): void {
       const hasExpired = limitSeconds > 0 && nowEpochSeconds > recorded + limitSeconds;
       if (hasExpired || instance.active.length > 0) fact.lockEnded = true;
       else lock(fact, recorded);
-    } else if (isActive(fact) && instance.active.length === 1 && node.leaving && !survey.distrusted.has(node)) {
+    } else if (isActive(fact) && instance.active.length === 1 && node.leaving && !draft.distrusted.has(node)) {
       lock(fact, Number(node.attributes.get("shutdown")) || nowEpochSeconds);
     }
   }

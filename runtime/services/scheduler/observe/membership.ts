@@ -3,8 +3,8 @@
 
 import { isInMembership } from "../../../model/cib/sections.ts";
 import { isTrue } from "../../../model/values/text.ts";
+import { distrust, type NodeDraft, type ObservationDraft, recheckAt } from "./drafts.ts";
 import type { Distrust, Node } from "./state.ts";
-import { distrust, type NodeDraft, recheckAt, type Survey } from "./drafts.ts";
 
 /** What the status section says of a member. */
 interface Signs {
@@ -18,23 +18,23 @@ interface Signs {
 
 type Reason = Exclude<Distrust, { instance: unknown }>["kind"];
 
-export function observeMembership(survey: Survey, node: NodeDraft): void {
-  const { fencingEnabled, startupFencing } = survey.definitions.properties;
+export function observeMembership(draft: ObservationDraft, node: NodeDraft): void {
+  const { fencingEnabled, startupFencing } = draft.definitions.properties;
   if (node.state === undefined) {
-    if (startupFencing) distrust(survey, node, { kind: "never-seen" });
+    if (startupFencing) distrust(draft, node, { kind: "never-seen" });
     return;
   }
 
   const { in_ccm: membership, crmd, join, expected } = node.state.attributes;
   const inMembership = isInMembership(membership);
   const managerUp = crmd === "online" || Number(crmd) > 0;
-  const overdue = !managerUp && watchPendingTimeout(survey, Number(membership));
+  const overdue = !managerUp && watchPendingTimeout(draft, Number(membership));
   const joined = inMembership && managerUp && join === "member";
   node.expectedUp = expected === "member" && !node.leaving;
 
   if (!fencingEnabled) {
     if (joined) node.presence = "online";
-    if (node.expectedUp && inMembership && !managerUp) distrust(survey, node, { kind: "manager-lost" });
+    if (node.expectedUp && inMembership && !managerUp) distrust(draft, node, { kind: "manager-lost" });
     return;
   }
 
@@ -45,7 +45,7 @@ export function observeMembership(survey: Survey, node: NodeDraft): void {
 
   const kind = reasonToFence(node, { wasSeen: membership !== undefined, inMembership, managerUp, join, overdue });
   if (kind !== undefined) {
-    distrust(survey, node, { kind });
+    distrust(draft, node, { kind });
     if (inMembership) node.presence = "online";
   } else if (inMembership || managerUp) {
     node.presence = joined && node.expectedUp ? "online" : "pending";
@@ -53,15 +53,15 @@ export function observeMembership(survey: Survey, node: NodeDraft): void {
 }
 
 /** Whether node-pending-timeout has expired. A future expiry becomes a recheck. */
-function watchPendingTimeout(survey: Survey, sinceEpochSeconds: number): boolean {
-  const { properties, nowEpochSeconds } = survey.definitions;
+function watchPendingTimeout(draft: ObservationDraft, sinceEpochSeconds: number): boolean {
+  const { properties, nowEpochSeconds } = draft.definitions;
   const timeoutSeconds = Math.round(properties.nodePendingMs / 1000);
   // 0 and 1 are booleans, not times.
   const isRunning = timeoutSeconds > 0 && sinceEpochSeconds > 1;
   if (!isRunning) return false;
 
   const expiryEpochSeconds = sinceEpochSeconds + timeoutSeconds;
-  recheckAt(survey, expiryEpochSeconds);
+  recheckAt(draft, expiryEpochSeconds);
   return expiryEpochSeconds <= nowEpochSeconds;
 }
 

@@ -3,8 +3,6 @@
 
 import { compareWithoutCallIds, type Entry, isMigration, isProbe, STATUS } from "../../../model/history/entries.ts";
 import { type Verdict, verdictOf } from "../../../model/history/verdict.ts";
-import type { Reading } from "./facts.ts";
-import type { Migration } from "./state.ts";
 import {
   ensureFact,
   type FactDraft,
@@ -12,8 +10,10 @@ import {
   type InstanceDraft,
   isActive,
   type NodeDraft,
-  type Survey,
+  type ObservationDraft,
 } from "./drafts.ts";
+import type { Reading } from "./facts.ts";
+import type { Migration } from "./state.ts";
 
 /** The other node of a migration, and the resource's history there. */
 export interface Peer {
@@ -29,14 +29,19 @@ export function hasMigrated({ history }: Reading): boolean {
   return history.entries.some(({ operation }) => isMigration(operation));
 }
 
-export function observeMigration(survey: Survey, instance: InstanceDraft, reading: Reading, peerOf: PeerLookup): void {
+export function observeMigration(
+  draft: ObservationDraft,
+  instance: InstanceDraft,
+  reading: Reading,
+  peerOf: PeerLookup,
+): void {
   const { history, replay } = reading;
 
   const departure = history.entries.findLast(
     (entry) => entry.operation === "migrate_to" && !replay.expired.includes(entry),
   );
   const target = peerOf(departure?.element.attributes["migrate_target"], history.id);
-  if (departure !== undefined && target !== undefined) observeDeparture(survey, instance, reading, departure, target);
+  if (departure !== undefined && target !== undefined) observeDeparture(draft, instance, reading, departure, target);
 
   // What has failed to arrive may not have left.
   const arrival = replay.failures.findLast(({ operation }) => operation === "migrate_from");
@@ -94,7 +99,7 @@ const RULES: readonly (readonly [applies: (progress: Progress) => boolean, findi
 ];
 
 function observeDeparture(
-  survey: Survey,
+  draft: ObservationDraft,
   instance: InstanceDraft,
   { history, fact }: Reading,
   departure: Entry,
@@ -104,7 +109,7 @@ function observeDeparture(
   const progress: Progress = {
     left: verdictOf(departure, true),
     arrived: arrival === undefined ? "pending" : verdictOf(arrival, true),
-    sourceLost: survey.distrusted.has(fact.node),
+    sourceLost: draft.distrusted.has(fact.node),
     sourceSettled: isSettledAfter(history.entries, departure),
     targetOnline: target.node.presence === "online",
     targetKnown: target.entries.some(({ status }) => status !== STATUS.pending),

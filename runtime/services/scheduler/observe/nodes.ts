@@ -6,9 +6,9 @@ import { configuredNodes } from "../../../model/cib/sections.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { utilizationOf } from "../define/primitive.ts";
+import type { NodeDraft } from "./drafts.ts";
 import { seenStates } from "./sessions.ts";
 import type { Node } from "./state.ts";
-import type { NodeDraft } from "./drafts.ts";
 
 interface Identity {
   readonly id: string;

@@ -5,6 +5,7 @@ import { ticketStates } from "../../../model/cib/status-section.ts";
 import { standsStillWithoutQuorum } from "../../../model/standstill.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definition, Definitions } from "../define/definitions.ts";
+import { distrust, type NodeDraft, type ObservationDraft } from "./drafts.ts";
 import { chargeHosts } from "./fail-counts.ts";
 import { type Reader, readBareFailCounts, readHistories } from "./histories.ts";
 import { completeInstances } from "./instances.ts";
@@ -15,30 +16,34 @@ import { observeReplicas } from "./outdated-replicas.ts";
 import { problemsOf } from "./problems.ts";
 import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation, Ticket } from "./state.ts";
-import { distrust, type NodeDraft, type Survey } from "./drafts.ts";
 
 /** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
   const { cib, resources, primitives, properties } = definitions;
-  const survey: Survey = { definitions, distrusted: new Map(), failures: [], recheckAtEpochSeconds: undefined };
+  const draft: ObservationDraft = {
+    definitions,
+    distrusted: new Map(),
+    failures: [],
+    recheckAtEpochSeconds: undefined,
+  };
   const removedConnections = findRemovedConnections(definitions);
 
   const nodes = listNodes(definitions, [...primitives, ...removedConnections]);
   const members = nodes.filter(({ kind }) => kind === "member");
-  for (const node of members) observeMembership(survey, node);
+  for (const node of members) observeMembership(draft, node);
 
   const unlisted = unlistedGuests(definitions);
   const inventory = takeInventory(resources, nodes.length - unlisted.size - removedConnections.length, unlisted);
 
   const byName = new Map(nodes.map((node) => [node.name, node]));
   const links = new Map<NodeDraft, LinkDraft>();
-  const reader: Reader = { survey, inventory, nodes: byName, links, claims: new Map() };
+  const reader: Reader = { draft, inventory, nodes: byName, links, takenRows: new Map() };
   readHistories(reader, members);
 
   for (const tier of tiersOf(nodes, resources)) {
     for (const [node, link] of linksOf(inventory, tier)) {
       links.set(node, link);
-      observeLink(survey, node, link);
+      observeLink(draft, node, link);
       // No fence has erased what it reported before it went away, such as a promotion score.
       if (!properties.fencingEnabled && !isConnected(link)) node.attributes = lastingAttributes(definitions, node);
     }
@@ -50,12 +55,12 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   const quorate = isTrue(cib.attributes["have-quorum"]);
   // A partition that has never had quorum has started nothing.
   if (!quorate && properties.noQuorumPolicy === "fence" && isTrue(cib.attributes["no-quorum-panic"])) {
-    for (const node of nodes) if (node.presence !== "offline") distrust(survey, node, { kind: "no-quorum" });
+    for (const node of nodes) if (node.presence !== "offline") distrust(draft, node, { kind: "no-quorum" });
   }
 
-  const instances = completeInstances(survey, inventory.services, frozenByTicket);
+  const instances = completeInstances(draft, inventory.services, frozenByTicket);
   observeReplicas(inventory.services, definitions.options.keptContainers);
-  freezeHosts(survey, links, instances);
+  freezeHosts(draft, links, instances);
   const hasFenceMethod =
     properties.haveWatchdog || properties.watchdogsFence || primitives.some(({ isFenceDevice }) => isFenceDevice);
   const problems = [...definitions.problems];
@@ -63,9 +68,9 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
     definitions,
     quorate,
     standstill: !quorate && standsStillWithoutQuorum(cib, properties),
-    distrusted: survey.distrusted,
-    failures: survey.failures,
-    recheckAtEpochSeconds: survey.recheckAtEpochSeconds,
+    distrusted: draft.distrusted,
+    failures: draft.failures,
+    recheckAtEpochSeconds: draft.recheckAtEpochSeconds,
     canFence: properties.fencingEnabled && hasFenceMethod,
     nodes: sortNodes(nodes),
     services: inventory.services,

@@ -1,9 +1,9 @@
 // The replicas of a bundle that run with an earlier configuration. decide/rollouts.ts says which of them wait.
 
 import { RESTART_REQUESTED } from "../../../model/edits/restart.ts";
+import type { RowDraft, ServiceDraft } from "./drafts.ts";
 import { containerOf } from "./queries.ts";
 import type { Fact, Row } from "./state.ts";
-import type { RowDraft, ServiceDraft } from "./drafts.ts";
 
 /** Its container must be recreated, and can wait. With another address or port, no member could reach it meanwhile. */
 export function isOutdated(row: Row): boolean {

@@ -3,14 +3,25 @@
 // member, and the node would be fenced or its services restarted.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
-import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
+import {
+  ensureFact,
+  type FactDraft,
+  type InstanceDraft,
+  isActive,
+  type NodeDraft,
+  type ObservationDraft,
+} from "./drafts.ts";
 
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
 const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);
 
 /** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
-export function observeOwnership(survey: Survey, connection: InstanceDraft, member: NodeDraft | undefined): void {
-  const isTrusted = member?.presence === "online" && !survey.distrusted.has(member);
+export function observeOwnership(
+  draft: ObservationDraft,
+  connection: InstanceDraft,
+  member: NodeDraft | undefined,
+): void {
+  const isTrusted = member?.presence === "online" && !draft.distrusted.has(member);
   if (isTrusted) observeArrival(connection, member);
 
   const owner = connection.facts.find((fact) => isTrusted && fact.node === member && isActive(fact));

@@ -145,9 +145,9 @@ export function isFrozenPartition({ quorate, definitions }: Observation): boolea
 }
 
 /** The primitives of a service whose probe cannot tell on some node. */
-const heldIn = memoize((service: Service) => {
-  const held = instancesIn(service).filter(({ facts }) => facts.some(isUnknown));
-  return new Set(held.map(({ primitive }) => primitive));
+const undeterminedIn = memoize((service: Service) => {
+  const undetermined = instancesIn(service).filter(({ facts }) => facts.some(isUnknown));
+  return new Set(undetermined.map(({ primitive }) => primitive));
 });
 
 export function isUnknown({ isAssumed, role }: Fact): boolean {
@@ -158,5 +158,5 @@ export function isUnknown({ isAssumed, role }: Fact): boolean {
 export function blindnessOf({ service, primitive }: Instance, fact: Fact | undefined): Blindness | undefined {
   if (fact?.uncallable) return "uncallable";
   if (fact === undefined || fact.role === "Stopped") return undefined;
-  return fact.isAssumed || heldIn(service).has(primitive) ? "unknown-state" : undefined;
+  return fact.isAssumed || undeterminedIn(service).has(primitive) ? "unknown-state" : undefined;
 }

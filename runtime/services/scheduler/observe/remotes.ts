@@ -9,12 +9,12 @@ import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { remoteState, unreachedBy } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { distrust, type InstanceDraft, isActive, type NodeDraft, type ObservationDraft } from "./drafts.ts";
 import { guestHoldOn } from "./guest-holds.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasFailed, isActiveOn, stillResponds } from "./queries.ts";
 import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
-import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
 
 export interface LinkDraft {
   readonly connection: InstanceDraft;
@@ -63,10 +63,10 @@ export function isConnected(link: LinkDraft | undefined): boolean {
 }
 
 /** The facts of the connection and the host must be complete. */
-export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): void {
+export function observeLink(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
   const { connection, host } = link;
   const { settings } = connection.primitive;
-  observeReach(survey, node, link);
+  observeReach(draft, node, link);
 
   // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such
   // prospect.
@@ -76,10 +76,10 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
 
   if (connection.service.definition.kind === "bundle") node.standby = undefined;
 
-  if (host === undefined) observeRemote(survey, node, link);
-  else observeGuest(survey, node, link, host);
+  if (host === undefined) observeRemote(draft, node, link);
+  else observeGuest(draft, node, link, host);
 
-  const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
+  const isCutOff = isBroken(connection) || draft.distrusted.has(node) || (host !== undefined && hasFailed(host));
   // The failure of its connection may have expired during a long fence.
   const isOff = node.fenced && node.leaving;
   if (isConnected(link) && !isCutOff && !isOff) node.presence = "online";
@@ -93,10 +93,10 @@ function isInMaintenance({ facts }: InstanceDraft): boolean {
 }
 
 /** What the coordinator has found out about the node, and whether another member can take it over. */
-function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
-  const { cib, options } = survey.definitions;
+function observeReach(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
+  const { cib, options } = draft.definitions;
   const { connection, host } = link;
-  if (!connection.primitive.settings.managed || !hasSession(survey, connection)) return;
+  if (!connection.primitive.settings.managed || !hasSession(draft, connection)) return;
   if (options.leftWithOwner?.has(node.name) === true || (host !== undefined && isInMaintenance(host))) return;
 
   connection.ignoresMaintenance = true;
@@ -119,7 +119,7 @@ function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
  * fenced.
  */
 export function freezeHosts(
-  { distrusted, definitions }: Survey,
+  { distrusted, definitions }: ObservationDraft,
   links: ReadonlyMap<NodeDraft, LinkDraft>,
   instances: readonly Instance[],
 ): void {
@@ -151,13 +151,13 @@ export function isBroken(connection: InstanceDraft): boolean {
 }
 
 /** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */
-function observeRemote(survey: Survey, node: NodeDraft, { connection, isLost }: LinkDraft): void {
+function observeRemote(draft: ObservationDraft, node: NodeDraft, { connection, isLost }: LinkDraft): void {
   const { settings, reconnectMs } = connection.primitive;
   if (!settings.managed) return;
 
   // For a node without a state, startup-fencing decides.
-  if (isLost && node.state !== undefined && survey.definitions.properties.fencingEnabled)
-    distrust(survey, node, { kind: "connection-lost", instance: connection });
+  if (isLost && node.state !== undefined && draft.definitions.properties.fencingEnabled)
+    distrust(draft, node, { kind: "connection-lost", instance: connection });
 
   for (const fact of connection.facts) {
     // With reconnect_interval, a break counts until it expires.
@@ -166,13 +166,13 @@ function observeRemote(survey: Survey, node: NodeDraft, { connection, isLost }: 
     if (failure === undefined) continue;
 
     if (reconnectMs > 0) fact.excludes = { failure, scope: "cluster", shared: false };
-    if (survey.definitions.properties.fencingEnabled && !node.fenced) {
-      distrust(survey, node, { kind: "connection-lost", instance: connection });
+    if (draft.definitions.properties.fencingEnabled && !node.fenced) {
+      distrust(draft, node, { kind: "connection-lost", instance: connection });
     }
   }
 }
 
-function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
+function observeGuest(draft: ObservationDraft, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
   const { connection } = link;
   if (!host.primitive.settings.managed) return;
 
@@ -180,17 +180,17 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const isReconnected = connection.facts.some((fact) => isActive(fact) && fact.failed === undefined);
   for (const fact of connection.facts) if (isReconnected && !isActive(fact)) fact.failed = undefined;
 
-  const isGone = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
+  const isGone = (carrier: NodeDraft) => draft.distrusted.has(carrier) && !stillResponds(draft.distrusted, carrier);
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isGone(fact.node));
 
   const hasOwner = connection.facts.some((fact) => isActive(fact) && !isGone(fact.node));
   const runsOn = host.facts.some(isActive) && !isDown(host);
-  if (!hasOwner && runsOn && !link.isLost && !isBroken(connection) && isExpected(survey, node, connection)) {
+  if (!hasOwner && runsOn && !link.isLost && !isBroken(connection) && isExpected(draft, node, connection)) {
     link.isOwnerless = true;
     return;
   }
 
-  if (isDown(host)) distrust(survey, node, { kind: "host-failed", instance: host });
-  if (isDown(connection) || link.isLost) distrust(survey, node, { kind: "connection-lost", instance: connection });
+  if (isDown(host)) distrust(draft, node, { kind: "host-failed", instance: host });
+  if (isDown(connection) || link.isLost) distrust(draft, node, { kind: "connection-lost", instance: connection });
 }

@@ -8,8 +8,8 @@ import { INCARNATION } from "../../../model/status/nodes.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import { isActive as mayRun } from "../../controller/status/history.ts";
 import { hasSessionRecord, isUnseen, ownerOf, remoteState } from "../../remote/node-state.ts";
+import { type InstanceDraft, isActive, type NodeDraft, type ObservationDraft } from "./drafts.ts";
 import { isGivenUp, lastChange } from "./ownership.ts";
-import { type InstanceDraft, isActive, type NodeDraft, type Survey } from "./drafts.ts";
 
 /** A node for which only an epoch has been issued counts as one without a state. */
 export function seenStates(cib: Element): Element[] {
@@ -17,7 +17,7 @@ export function seenStates(cib: Element): Element[] {
 }
 
 /** Every connection has one, unless the status is to be shown as it was recorded. */
-export function hasSession({ definitions: { cib, options } }: Survey, { primitive }: InstanceDraft): boolean {
+export function hasSession({ definitions: { cib, options } }: ObservationDraft, { primitive }: InstanceDraft): boolean {
   return (
     primitive.connectsTo !== undefined && (!options.asRecorded || hasSessionRecord(remoteState(cib, primitive.id)))
   );
@@ -49,9 +49,9 @@ function lastConnected({ facts }: InstanceDraft): NodeDraft | undefined {
 }
 
 /** The node has been connected, and has been neither fenced nor left empty since. */
-export function isExpected(survey: Survey, { state }: NodeDraft, connection: InstanceDraft): boolean {
+export function isExpected(draft: ObservationDraft, { state }: NodeDraft, connection: InstanceDraft): boolean {
   if (state === undefined || hasSessionRecord(state)) return state?.attributes["expected"] === "member";
-  if (!hasSession(survey, connection) || parseBoolean(state.attributes["in_ccm"]) === false) return false;
+  if (!hasSession(draft, connection) || parseBoolean(state.attributes["in_ccm"]) === false) return false;
 
   return connection.facts.some(isActive) || historiesOf(state).some(mayRun);
 }

@@ -24,8 +24,8 @@ export function contentBans(board: Board, content: Instance, host: Node): Term[]
 }
 
 export function unheardLocations(board: Board): PlanRemark[] {
-  const { cluster, bonds, standing } = board;
-  const isLocated = ({ dependent }: Bond) => standing.terms.get(dependent)?.some(({ why }) => why.kind === "location");
+  const { cluster, bonds, fixed } = board;
+  const isLocated = ({ dependent }: Bond) => fixed.terms.get(dependent)?.some(({ why }) => why.kind === "location");
 
   const bundles = cluster.services.filter(({ definition }) => definition.kind === "bundle");
   return bundles.flatMap((service) => {

@@ -14,23 +14,23 @@ import { homeOf, leadsOf, type Party, partiesOf } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
-export type Task =
+export type PlacementTask =
   | { readonly kind: "follow"; readonly bond: Bond }
   | { readonly kind: "consult"; readonly instance: Instance }
   /** An instance, or a clone or bundle with all its instances. */
   | { readonly kind: "decide"; readonly party: Party };
 
-type Item = Task | { readonly kind: "visit"; readonly party: Party };
+type Item = PlacementTask | { readonly kind: "visit"; readonly party: Party };
 
 /** A claim counts at most this many primaries, which keeps long chains linear. */
 const MAX_PRIMARIES = 32;
 
-export function agendaOf(board: Board): Task[] {
+export function agendaOf(board: Board): PlacementTask[] {
   const parties = flatMap(servicesByPrecedence(board), decidersOf);
   const connections = parties.filter((party) => "row" in party && party.primitive.connectsTo !== undefined);
   const roots = connections.concat(parties);
 
-  const tasks: Task[] = [];
+  const tasks: PlacementTask[] = [];
   const visited = new Set<Party>();
   const pending = roots.map((party): Item => ({ kind: "visit", party })).reverse();
   for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
@@ -77,7 +77,7 @@ function servicesByPrecedence(board: Board): Service[] {
 
   const nodes = nodesByPrecedence(board);
   const preferences = withoutCloneTickets(board);
-  return byPriority(ranked(services, (service) => claimOf(preferences, service, nodes)));
+  return byPriority(ranked(services, (service) => rankingScores(preferences, service, nodes)));
 }
 
 /** A withheld ticket stops a clone's instances, but the clone's preferences still rank it and its dependents. */
@@ -104,7 +104,7 @@ function nodesByPrecedence(board: Board): Node[] {
 }
 
 /** A service's score on its current node, and then on each of `nodes`, with those of its members and its primaries. */
-function claimOf(board: Board, service: Service, nodes: readonly Node[]): number[] {
+function rankingScores(board: Board, service: Service, nodes: readonly Node[]): number[] {
   const [party = service] = decidersOf(service);
   const sheet = sheetOf(board.cluster.nodes, sheetFor(board, party).terms);
 

@@ -2,10 +2,10 @@
 // carrier, and from nodes that cannot be fenced.
 //
 // A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary
-// would be demoted without need, the aversion gives way by one step, until nothing is lost. So it cannot take
+// would be demoted without need, the aversion gives way by one level, until nothing is lost. So it cannot take
 // the last node, whatever the constraints are.
 //
-// A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second step
+// A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second level
 // spares the instance's own node, or a rebooting switch would let it fall back to a preferred one. Promotion scores are
 // too old to show whether replication has lost the same cable, so the agent decides that when it is demoted.
 
@@ -41,10 +41,10 @@ interface Aversion {
 }
 
 /** Whether an aversion bans its node. `present`: the instance on that node, if any. */
-type Step = (aversion: Aversion, present: Fact | undefined) => boolean;
+type Level = (aversion: Aversion, present: Fact | undefined) => boolean;
 
-/** After the last step, an aversion bans nothing. */
-const STEPS: readonly Step[] = [
+/** After the last level, an aversion bans nothing. */
+const LEVELS: readonly Level[] = [
   ({ isUrgent }, present) => isUrgent || !isHealthy(present),
   (_, present) => present === undefined,
   ({ isUrgent }, present) => isUrgent && present === undefined,
@@ -58,14 +58,14 @@ function isPromotable({ service }: Instance): boolean {
   return service.pool?.promotable === true;
 }
 
-type Site = Pick<Aversion, "instance" | "node" | "isForPromotion">;
+type Target = Pick<Aversion, "instance" | "node" | "isForPromotion">;
 
 /** A fault of a promotable clone bans only its promoted role. */
-function siteOf(instance: Instance, node: Node): Site {
+function targetOf(instance: Instance, node: Node): Target {
   return { instance, node, isForPromotion: isPromotable(instance) };
 }
 
-function presentOn({ instance, node, isForPromotion }: Site): Fact | undefined {
+function presentOn({ instance, node, isForPromotion }: Target): Fact | undefined {
   return siblingsOf(instance)
     .flatMap(({ active }) => active.filter(({ role }) => role === "Promoted" || !isForPromotion))
     .find((fact) => fact.node === node);
@@ -90,9 +90,13 @@ function crashLoopsOf(cluster: Cluster, instance: Instance): Aversion[] {
     if (count < CRASH_LOOP_FAILURES) return [];
 
     const why = { kind: "crash-loop", instance, fact, count } as const;
-    const isUrgent = !isHealthy(presentOn(siteOf(instance, node)));
-    const followers = followersOf(cluster, instance).map((follower) => ({ ...siteOf(follower, node), isUrgent, why }));
-    return [{ ...siteOf(instance, node), isUrgent: false, why }, ...followers];
+    const isUrgent = !isHealthy(presentOn(targetOf(instance, node)));
+    const followers = followersOf(cluster, instance).map((follower) => ({
+      ...targetOf(follower, node),
+      isUrgent,
+      why,
+    }));
+    return [{ ...targetOf(instance, node), isUrgent: false, why }, ...followers];
   });
 }
 
@@ -101,7 +105,7 @@ function carrierLossesOf({ nodes }: Cluster, instance: Instance): Aversion[] {
   return nodes.flatMap((node) => {
     const state = readCarrier(node.attributes.get(name));
     if (state === undefined) return [];
-    return { ...siteOf(instance, node), isUrgent: state === "down", why: { kind: "carrier", instance, state } };
+    return { ...targetOf(instance, node), isUrgent: state === "down", why: { kind: "carrier", instance, state } };
   });
 }
 
@@ -241,18 +245,18 @@ export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
   const unfenceable = unfenceableOf(cluster);
   const avoiding = (isForPromotion: boolean, inner: PlaceWith): PlaceWith => {
     const aversions = unfenceable.filter((aversion) => aversion.isForPromotion === isForPromotion);
-    return (outer) => giveWay(cluster, aversions, STEPS.slice(0, 1), (limits) => inner([...outer, ...limits])).board;
+    return (outer) => giveWay(cluster, aversions, LEVELS.slice(0, 1), (limits) => inner([...outer, ...limits])).board;
   };
-  return giveWay(cluster, aversionsOf(cluster), STEPS, avoiding(true, avoiding(false, placeWith)));
+  return giveWay(cluster, aversionsOf(cluster), LEVELS, avoiding(true, avoiding(false, placeWith)));
 }
 
-/** Each round moves at least one primitive to its next step, so the loop ends. */
-function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: readonly Step[], placeWith: PlaceWith) {
+/** Each round moves at least one primitive to its next level, so the loop ends. */
+function giveWay(cluster: Cluster, aversions: readonly Aversion[], allLevels: readonly Level[], placeWith: PlaceWith) {
   const plain = placeWith([]);
   // The aversions of one primitive give way together.
-  const steps = new Map<Primitive, number>();
+  const levels = new Map<Primitive, number>();
   const isBanning = (aversion: Aversion) =>
-    allSteps[steps.get(aversion.instance.primitive) ?? 0]?.(aversion, presentOn(aversion));
+    allLevels[levels.get(aversion.instance.primitive) ?? 0]?.(aversion, presentOn(aversion));
 
   for (;;) {
     const banning = aversions.filter(isBanning);
@@ -282,6 +286,6 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: rea
       ({ length }) => length > 0,
     );
     const yielding = new Set((suspects ?? banning).map(({ instance }) => instance.primitive));
-    for (const primitive of yielding) steps.set(primitive, (steps.get(primitive) ?? 0) + 1);
+    for (const primitive of yielding) levels.set(primitive, (levels.get(primitive) ?? 0) + 1);
   }
 }

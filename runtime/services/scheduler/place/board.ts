@@ -7,19 +7,19 @@ import type { Cluster } from "../compile/cluster.ts";
 import { remoteNodeOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
+import { type FixedTerms, fixedTermsOf } from "./fixed-terms.ts";
 import { isPinned, limitsOf } from "./holds.ts";
 import { take, unavailability } from "./nodes.ts";
 import type { Assignment, Holds, Limit, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
-import { type Standing, standingOf } from "./fixed-terms.ts";
 import { add, ban, copyOf, type Sheet, scoreOn, sheetOf } from "./terms.ts";
 
 export interface Board {
   readonly cluster: Cluster;
   readonly holds: Holds;
-  readonly standing: Standing;
+  readonly fixed: FixedTerms;
   readonly bonds: Bonds;
-  /** The standing terms, and those of the mandatory bonds that have been followed. */
+  /** The fixed terms, and those of the mandatory bonds that have been followed. */
   readonly sheets: Map<Party, Sheet>;
   /** In the order of the decisions. */
   readonly assignments: Map<Instance, Assignment>;
@@ -43,7 +43,7 @@ export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Li
   return {
     cluster,
     holds,
-    standing: standingOf(cluster, [...limitsOf(cluster, holds), ...aversions]),
+    fixed: fixedTermsOf(cluster, [...limitsOf(cluster, holds), ...aversions]),
     bonds: bondsOf(cluster),
     sheets: new Map(),
     assignments: new Map(),
@@ -56,11 +56,11 @@ export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Li
   };
 }
 
-export function sheetFor({ cluster, standing, sheets }: Board, party: Party): Sheet {
+export function sheetFor({ cluster, fixed, sheets }: Board, party: Party): Sheet {
   const known = sheets.get(party);
   if (known !== undefined) return known;
 
-  const sheet = sheetOf(cluster.nodes, standing.terms.get(party) ?? []);
+  const sheet = sheetOf(cluster.nodes, fixed.terms.get(party) ?? []);
   sheets.set(party, sheet);
   return sheet;
 }

@@ -12,10 +12,10 @@ import { add, ban, type Sheet, totalOn } from "./terms.ts";
 export function compareCapacity({ free }: Board, left: Node, right: Node): number {
   const leftFree = free[left.index];
   const rightFree = free[right.index];
-  let lead = 0;
-  for (const [name, amount] of leftFree ?? []) lead += Math.sign(amount - (rightFree?.get(name) ?? 0));
-  for (const [name, amount] of rightFree ?? []) if (leftFree?.has(name) !== true) lead -= Math.sign(amount);
-  return lead;
+  let margin = 0;
+  for (const [name, amount] of leftFree ?? []) margin += Math.sign(amount - (rightFree?.get(name) ?? 0));
+  for (const [name, amount] of rightFree ?? []) if (leftFree?.has(name) !== true) margin -= Math.sign(amount);
+  return margin;
 }
 
 /**

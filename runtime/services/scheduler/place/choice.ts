@@ -130,8 +130,8 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
 /** Positive if the left node is better. */
 function compareBy(rules: TieRules, left: Node, right: Node): number {
   for (const { compare } of rules) {
-    const lead = compare(left, right);
-    if (lead !== 0) return lead;
+    const margin = compare(left, right);
+    if (margin !== 0) return margin;
   }
   return 0;
 }

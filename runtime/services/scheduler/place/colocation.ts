@@ -35,7 +35,7 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     }
 
     const node = nodeOf(board, lead);
-    if (node === undefined || isLost(lead, bond) || awaitsQuorum(board, lead, bond)) continue;
+    if (node === undefined || isFailedPrimary(lead, bond) || awaitsQuorum(board, lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
 
     const needsAll = !inBundle && bond.score >= INFINITY && instances.length > 1;
@@ -47,14 +47,14 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
 function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {
   const other = nodeOf(board, member);
   if (other === undefined) return board.assignments.has(member);
-  return isLost(member, bond) || siteOf(other, bond.attribute) !== siteOf(node, bond.attribute);
+  return isFailedPrimary(member, bond) || siteOf(other, bond.attribute) !== siteOf(node, bond.attribute);
 }
 
 /**
  * A copy or a group's first member that a failure has blocked keeps only clones that are not interleaved with it, and
  * what follows the unpromoted role. It still repels, since it may be running.
  */
-function isLost(instance: Instance, bond: Bond): boolean {
+function isFailedPrimary(instance: Instance, bond: Bond): boolean {
   const { active, service, row, frozen } = instance;
   if (frozen === undefined || bond.score < 0 || bond.primaryRole === "Unpromoted") return false;
 

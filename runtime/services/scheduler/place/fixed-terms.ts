@@ -1,4 +1,4 @@
-// Standing terms: those that hold wherever the other resources are placed.
+// Fixed terms: those that hold wherever the other resources are placed.
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
@@ -31,14 +31,14 @@ import { ban, banOthers, scoreOn, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
 
-export interface Standing {
+export interface FixedTerms {
   /** For each instance, and for each clone or bundle as a whole. */
   readonly terms: ReadonlyMap<Party, readonly Term[]>;
   /** The terms that concern only the promoted role, by the lead of a row. */
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
 }
 
-export function standingOf(cluster: Cluster, limits: readonly Limit[]): Standing {
+export function fixedTermsOf(cluster: Cluster, limits: readonly Limit[]): FixedTerms {
   const terms: Terms = new Map();
   const promotionTerms: Terms = new Map();
 

@@ -77,7 +77,7 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
     if (count >= MAX_VISITS || (count > 0 && path.includes(dependent))) continue;
 
     visits?.set(dependent, count + 1);
-    const term = preferenceTerm(board, bond, weight, weight < 0 && makesWay && mayClaimNode(board, bond));
+    const term = preferenceTerm(board, bond, weight, weight < 0 && makesWay && mayDisplacePrimary(board, bond));
     if (!leavesNode(board, sheet, term, lowest)) continue;
     add(sheet, term);
     if (bond.adopted) continue;
@@ -98,7 +98,7 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
 }
 
 /** A group has a claim to its last node only if the locations of the group as a whole leave it no other. */
-function mayClaimNode(board: Board, { adopted, dependent, why }: Bond): boolean {
+function mayDisplacePrimary(board: Board, { adopted, dependent, why }: Bond): boolean {
   if (adopted) return false;
   if (why.kind !== "colocation" || why.colocation.dependent.definition.kind !== "group") return true;
 
@@ -118,12 +118,12 @@ export function preferenceTerm(board: Board, bond: Bond, weight: number, makesWa
   const { dependent, attribute, why } = bond;
   const sheet = sheetFor(board, dependent);
   // That a rival cannot run on a node is a reason to go there only if the rival has a single node left.
-  const heedsAversion = weight >= 0 || (makesWay && hasSingleNode(sheet));
+  const heedsNegative = weight >= 0 || (makesWay && hasSingleNode(sheet));
 
   const values = bestBySite(board, sheet, attribute);
   for (let index = 0; index < values.length; index += 1) {
     const preference = values[index] ?? 0;
-    values[index] = preference > 0 || (preference < 0 && heedsAversion) ? weighted(preference, weight) : 0;
+    values[index] = preference > 0 || (preference < 0 && heedsNegative) ? weighted(preference, weight) : 0;
   }
 
   const scores = { listed: board.cluster.nodes, values, others: 0 };

@@ -46,7 +46,7 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   for (const [lead, term] of rolloutTerms(board, leads)) {
     add(sheetFor(board, lead), term);
     const home = currentNodeOf(lead);
-    const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts)), home);
+    const choice = choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, spread.counts)), home);
     if (choice.node === home) settle(spread, lead, choice);
   }
 
@@ -56,7 +56,7 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   keepHomes(spread, contenders, open, size);
 
   for (const { lead } of contenders.filter(({ lead }) => !board.assignments.has(lead))) {
-    settle(spread, lead, choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts))));
+    settle(spread, lead, choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, spread.counts))));
   }
   swapToStay(service, board.assignments);
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
@@ -85,7 +85,7 @@ function byPrecedence(
   return ranked(contenders, ({ lead, home, healthy }) => {
     const appeal = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
     const promotionScore = Math.max(0, ...(appeal?.scores.values ?? []));
-    const isUnwelcome = home !== undefined && sumOn(board.standing.terms.get(lead) ?? [], home) < 0;
+    const isUnwelcome = home !== undefined && sumOn(board.fixed.terms.get(lead) ?? [], home) < 0;
     const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
     if (home === undefined) return merits;
 
@@ -117,7 +117,7 @@ function stayAt(spread: Spread, lead: Instance, home: Node, otherRows: number): 
   if (otherRows < 0) return undefined;
 
   const { board, counts, perNode } = spread;
-  const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, counts)), home);
+  const choice = choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, counts)), home);
   if (choice.node === home) return choice;
   if (choice.node === undefined || totalOn(sheetFor(board, lead), home) <= -INFINITY) return undefined;
 
@@ -146,7 +146,11 @@ function addPoolTerms(board: Board, service: Service, leads: readonly Instance[]
 }
 
 /** A row that cannot leave fills its node for those that can, also before its turn. */
-function limitsOf({ board, service, perNode, pinned }: Spread, { row }: Instance, counts: readonly number[]): Term[] {
+function fullNodeBans(
+  { board, service, perNode, pinned }: Spread,
+  { row }: Instance,
+  counts: readonly number[],
+): Term[] {
   const taken = counts.slice();
   for (const member of pinned.some((stuck) => stuck.row === row) ? [] : pinned) {
     const home = currentNodeOf(member);
@@ -168,7 +172,7 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
 
   for (const member of service.definition.kind === "clone" ? lead.row.instances.slice(1) : []) {
     followRow(board, member);
-    const limits = limitsOf(spread, member, copyCounts(board, member));
+    const limits = fullNodeBans(spread, member, copyCounts(board, member));
     record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member) ?? node));
   }
 }

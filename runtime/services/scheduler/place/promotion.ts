@@ -105,7 +105,7 @@ function candidateOf(board: Board, lead: Instance): Candidate | undefined {
   const kind = score === undefined ? "no-promotion-score" : "promotion-score";
   const terms = [
     termOn({ kind, instance: first }, host, score ?? -1),
-    ...standingTerms(board, lead, host, node),
+    ...fixedPromotionTerms(board, lead, host, node),
     ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
     ...bondTerms(board, lead),
   ];
@@ -128,8 +128,8 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 /**
  * `node` is where the row's members run. For the promoted role, a preference names a replica's guest node; a ban may name its host.
  */
-function standingTerms({ standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
-  return (standing.promotionTerms.get(lead) ?? []).map((term) => {
+function fixedPromotionTerms({ fixed }: Board, lead: Instance, host: Node, node: Node): Term[] {
+  return (fixed.promotionTerms.get(lead) ?? []).map((term) => {
     const isBarred = scoreOn(term, host) <= -INFINITY;
     return termOn(term.why, host, isBarred ? -INFINITY : scoreOn(term, node));
   });

@@ -35,7 +35,7 @@ export function weigh(board: Board, instance: Instance, limits: readonly Term[])
 function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term[]): boolean {
   if (groupOf(instance.service) === undefined || homeOf(instance.row) !== undefined) return false;
 
-  const terms = [...(board.standing.terms.get(instance) ?? []), ...limits];
+  const terms = [...(board.fixed.terms.get(instance) ?? []), ...limits];
   return board.cluster.nodes.every((node) => closureOf(board, node) !== undefined || sumOn(terms, node) < 0);
 }
 

@@ -53,7 +53,7 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
       const isDown = connection?.active.every(({ failed }) => failed !== undefined) === true;
       if (isDown && !fences.has(fact.node) && needsConnection(cluster, instance, fact.node))
         add("cut-off", "connection", connection, instance);
-      else if (connection !== undefined && !lacksKey && !isHeldElsewhere(instance, fact.node, fences))
+      else if (connection !== undefined && !lacksKey && !isStuckElsewhere(instance, fact.node, fences))
         add("reached", "connection", connection, instance);
     }
   }
@@ -67,7 +67,7 @@ function needsConnection({ instances }: Cluster, instance: Instance, node: Node)
 }
 
 /** Only its copy on another node cannot be stopped, which is no reason to keep this node connected. */
-function isHeldElsewhere({ active }: Instance, node: Node, fences: Fences): boolean {
+function isStuckElsewhere({ active }: Instance, node: Node, fences: Fences): boolean {
   return unreachable(node, fences) === undefined && active.some((fact) => unreachable(fact.node, fences) !== undefined);
 }
 

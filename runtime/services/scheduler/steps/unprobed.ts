@@ -57,7 +57,7 @@ function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly
       if (instance === undefined) continue;
 
       const known = knownNodes(copies);
-      const covering = limitsOf(instance, limits.get(service) ?? NONE);
+      const covering = discoveryLocationsOf(instance, limits.get(service) ?? NONE);
       const candidates = candidatesFor(instance, covering);
       const open = candidates.filter((node) => !known.has(node.index) && couldRunOn(cluster, instance, node, covering));
       if (open.length > 0) unknowns.push({ copies, nodes: open });
@@ -105,7 +105,7 @@ function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
   return kind === "remote" || !(holdsGuest || meta.has("remote-node"));
 }
 
-function limitsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
+function discoveryLocationsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
   // A bundle's locations are about its containers. Its connections may need another node.
   if (limits.length === 0 || instance.primitive.implicit === "connection") return NONE;
   return limits.filter(({ subject }) => covers(subject, instance));

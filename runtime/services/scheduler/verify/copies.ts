@@ -15,7 +15,7 @@ function isRestartOfCopy({ unit, node }: Change): boolean {
 }
 
 /** A partition without quorum cannot fence, but may go on recovering what runs in it. */
-function isHeldWithoutQuorum({ cluster }: Course, { before }: Unit): boolean {
+function runsInPartitionWithoutQuorum({ cluster }: Course, { before }: Unit): boolean {
   return lacksQuorum(cluster) && [...before.keys()].some(({ presence }) => presence === "online");
 }
 
@@ -91,7 +91,7 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
       // in other guests are not a guest's to hold up.
       const isUnknown =
         !unit.before.has(change.node) &&
-        !isHeldWithoutQuorum(course, unit) &&
+        !runsInPartitionWithoutQuorum(course, unit) &&
         node.kind === "member" &&
         !unit.instances.some(({ facts }) => facts.some((fact) => fact.node === node));
       const ranThere =

@@ -29,12 +29,12 @@ export function* startsWithoutQuorum({ cluster, changes }: Course): Iterable<Obj
     if (unit.primitive.settings.requires === "nothing") continue;
 
     // Under freeze, a partition goes on recovering what it has. Under demote, that holds for unpromoted copies.
-    const held = [...unit.before].filter(
+    const running = [...unit.before].filter(
       ([node, role]) => node.presence === "online" && (operation !== "promote" || role === "Promoted"),
     );
     const mayRecover =
       policy === "freeze" || (policy === "demote" && operation !== "promote" && unit.service.pool?.promotable === true);
-    if (!mayRecover || held.length === 0) yield { change, text: "this partition has no quorum" };
+    if (!mayRecover || running.length === 0) yield { change, text: "this partition has no quorum" };
   }
 }
 
@@ -57,12 +57,12 @@ export function* startsWithoutTicket(course: Course): Iterable<Objection> {
 export function* touchedUnmanaged({ changes }: Course): Iterable<Objection> {
   for (const change of changes) {
     const { unit, node } = change;
-    const isHeld = ({ frozen, active }: (typeof unit.instances)[number]) =>
+    const isFrozenThere = ({ frozen, active }: (typeof unit.instances)[number]) =>
       frozen !== undefined && (unit.instances.length === 1 || active.some((fact) => fact.node === node));
 
     if (unit.instances.some((instance) => isOffLimits(instance, node)))
       yield { change, text: `${node.name} is in maintenance` };
-    else if (!unit.primitive.settings.managed || unit.instances.some(isHeld))
+    else if (!unit.primitive.settings.managed || unit.instances.some(isFrozenThere))
       yield { change, text: "it is not managed" };
   }
 }

@@ -10,20 +10,20 @@ import type { Candidate, Proposal, Subject } from "./proposal.ts";
 import * as state from "./state-proposals.ts";
 
 /** The resources for which a row is proposed. */
-type Scope = "itself" | "others" | "promotable others" | "all" | "connection";
+type Audience = "itself" | "others" | "promotable others" | "all" | "connection";
 
 /** Among changes of equal cost, the earlier row wins. */
-type Row = readonly [weight: number, scope: Scope, propose: (subject: Subject) => Proposal[], onlyFor?: Goal];
+type Entry = readonly [weight: number, audience: Audience, propose: (subject: Subject) => Proposal[], onlyFor?: Goal];
 
 /** Disabling fencing is never proposed. */
-const PROPERTIES: readonly Row[] = [
+const PROPERTIES: readonly Entry[] = [
   [2, "itself", options.deleteProperties("maintenance-mode", "stop-all-resources", "is-managed-default")],
   [6, "itself", options.deleteProperties("node-health-strategy", "shutdown-lock", "symmetric-cluster")],
   // Without these, nodes are overcommitted or resources run twice.
   [20, "itself", options.deleteProperties("placement-strategy", "no-quorum-policy")],
 ];
 
-const ONTO_NODE: readonly Row[] = [
+const ONTO_NODE: readonly Entry[] = [
   [1, "all", state.clearFailCount],
   [1, "itself", state.makeAvailable],
   [1, "itself", constraints.preferPromoted, "promoted"],
@@ -51,7 +51,7 @@ const ONTO_NODE: readonly Row[] = [
   [14, "itself", options.moreCapacity],
 ];
 
-const OFF_NODE: readonly Row[] = [
+const OFF_NODE: readonly Entry[] = [
   [1, "itself", constraints.ban],
   [3, "itself", options.stop],
   [3, "itself", state.standby],
@@ -65,7 +65,7 @@ export function candidatesFor(cib: Element, neighbours: readonly Neighbour[], na
   const [itself, ...others] = neighbours;
   if ("refused" in node || itself === undefined) return [];
 
-  const scopes: Record<Scope, readonly Neighbour[]> = {
+  const audiences: Record<Audience, readonly Neighbour[]> = {
     itself: [itself],
     others,
     "promotable others": others.filter(({ id }) => isPromotable(cib, id)),
@@ -73,9 +73,9 @@ export function candidatesFor(cib: Element, neighbours: readonly Neighbour[], na
     // A remote node is named after its connection, and is online when that runs.
     connection: neighboursOf(cib, node.name).slice(0, 1),
   };
-  return (goal === "absent" ? OFF_NODE : ONTO_NODE).flatMap(([weight, scope, propose, onlyFor = goal]) => {
+  return (goal === "absent" ? OFF_NODE : ONTO_NODE).flatMap(([weight, audience, propose, onlyFor = goal]) => {
     if (onlyFor !== goal) return [];
-    const proposals = scopes[scope].flatMap((resource) => propose({ cib, node, neighbours, ...resource }));
+    const proposals = audiences[audience].flatMap((resource) => propose({ cib, node, neighbours, ...resource }));
     return proposals.map((proposal) => ({ weight, ...proposal }));
   });
 }

@@ -33,12 +33,12 @@ export function cheapest(candidates: Combination, trial: Trial, trialsLeft: () =
     best = parts;
     bestCost = weight + harmOf(effects);
   };
-  const offerEach = (size: number, pool: Combination, chosen: Combination): void => {
-    for (const [i, next] of pool.entries()) {
-      if (pool.length - i < size || trialsLeft() <= RESERVED_TRIALS) return;
+  const offerEach = (size: number, remaining: Combination, chosen: Combination): void => {
+    for (const [i, next] of remaining.entries()) {
+      if (remaining.length - i < size || trialsLeft() <= RESERVED_TRIALS) return;
       if (chosen.some((other) => exclude(other, next))) continue;
       if (size === 1) offer([...chosen, next]);
-      else offerEach(size - 1, pool.slice(i + 1), [...chosen, next]);
+      else offerEach(size - 1, remaining.slice(i + 1), [...chosen, next]);
     }
   };
 

@@ -119,11 +119,14 @@ export const randomPromotable: fc.Arbitrary<RandomCluster> = fc
     options: fc.uniqueArray(cloneOption, { maxLength: 2, selector: ([name]) => name }),
     running: fc.subarray(NODES),
     promoted: fc.option(node, { nil: undefined }),
-    wishes: fc.array(fc.option(fc.constantFrom("5", "10", "-1"), { nil: undefined }), { minLength: 3, maxLength: 3 }),
+    promotionScores: fc.array(fc.option(fc.constantFrom("5", "10", "-1"), { nil: undefined }), {
+      minLength: 3,
+      maxLength: 3,
+    }),
     constraints: fc.array(promotionConstraint, { maxLength: 3 }),
     failures: fc.array(node, { maxLength: 1 }),
   })
-  .map(({ states, options, running, promoted, wishes, constraints, failures }) => {
+  .map(({ states, options, running, promoted, promotionScores, constraints, failures }) => {
     const up = NODES.filter((_name, i) => states[i] !== "offline");
     const meta = options.map(([name, value]) => `${name}=${value}`).join(" ");
     const lines = [
@@ -136,8 +139,8 @@ export const randomPromotable: fc.Arbitrary<RandomCluster> = fc
       ...failures.map((where) => `score fail-count-p#start_0 ${where} 2`),
     ];
     NODES.forEach((name, i) => {
-      const wish = wishes[i];
-      if (wish !== undefined) lines.push(`score master-p ${name} ${wish}`);
+      const promotionScore = promotionScores[i];
+      if (promotionScore !== undefined) lines.push(`score master-p ${name} ${promotionScore}`);
     });
     up.forEach((name, i) => {
       if (running.includes(name)) lines.push(`ran p:${i} start ${name} 0`);
