@@ -5,7 +5,7 @@ import type { Rollout } from "../../model/records/rollouts.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
-/** The scheduler has no clock and no hash function of its own. */
+/** The scheduler is pure, so the caller supplies the time and the hash function. */
 export interface ScheduleOptions {
   /** Now, for rules, failure timeouts and recurring starts. Epoch seconds, UTC. */
   readonly nowEpochSeconds: number;
@@ -38,7 +38,10 @@ export interface ScheduleOptions {
    * The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself.
    */
   readonly connectFirst?: ReadonlySet<string>;
-  /** The nodes that share the maintenance of their owner, because nobody can take over. Set by the scheduler itself. */
+  /**
+   * The remote nodes that share the maintenance of their owner (the member that runs their connection), because no
+   * other member can take over. Set by the scheduler itself.
+   */
   readonly leftWithOwner?: ReadonlySet<string>;
 }
 
@@ -94,6 +97,7 @@ export interface PlannedAction {
 /** An action in a released type, which a program may construct with only the members of the first release. */
 export type ReleasedAction = Pick<PlannedAction, "verb" | "subject" | "detail"> & Partial<PlannedAction>;
 
+/** A problem that the scheduler has found in the configuration, the state or the plan. */
 export interface PlanRemark {
   readonly severity: "error" | "warning";
   readonly code: EventCode;
@@ -207,6 +211,7 @@ export interface ClusterExplanation {
   readonly nodeActions: readonly ActionExplanation[];
 }
 
+/** A plan: the graph to execute, and what reports show of it. */
 export interface Schedule {
   readonly graph: TransitionGraph;
   readonly placements: readonly Placement[];
@@ -214,7 +219,7 @@ export interface Schedule {
   /** Scores and capacities; empty unless requested. */
   readonly assignment: readonly AssignmentLine[];
   readonly problems: readonly PlanRemark[];
-  /** Absent if there is none. */
+  /** The bundles whose containers are being replaced one at a time. Absent if there is none. */
   readonly rollouts?: readonly Rollout[];
   /** Whether this partition has quorum, according to the CIB. */
   readonly quorate: boolean;

@@ -2,6 +2,8 @@
 //
 // It is a pure function: no clock, no I/O, no state between calls. The same document at the same second gives the same
 // plan on every node, so a new coordinator continues where the last one left off.
+//
+// README.md defines the terms that the stages share, and follows one placement through them.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";
@@ -28,12 +30,14 @@ export function schedule(cib: Element, options: ScheduleOptions): Schedule {
   return scheduleCluster(readCluster(cib, options));
 }
 
+/** Plans for a cluster that `readCluster` has already read. */
 export function scheduleCluster(observed: Cluster): Schedule {
   const { decided, rollouts } = decideWithRollouts(observed);
   const { cluster, placement, steps, plan } = decided;
   const decisions = asWanted(decided);
   const { options } = cluster.definitions;
 
+  // Fences and shutdowns always carry their cause. Other actions carry one only if an explanation was requested.
   const causeOf = (task: Task) => {
     const reason = options.explain === true || task.kind === "node" ? taskReason(decisions, task) : undefined;
     return reason && { code: reason.code, text: reason.text, ...given({ resource: reason.resource }) };
@@ -69,6 +73,7 @@ export function scheduleCluster(observed: Cluster): Schedule {
   };
 }
 
+/** The steps that the cluster needs but cannot run. */
 export function blockedSteps(cluster: Cluster): BlockedStep[] {
   const { paths, nodeSteps } = decideWithRollouts(cluster).decided.steps;
   return [...nodeSteps, ...paths.flatMap(({ steps }) => steps)]

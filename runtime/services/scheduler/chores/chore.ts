@@ -1,4 +1,4 @@
-// The operations that change no role: probes, monitors, notifications, and the upkeep of the history.
+// Chores: the operations that change no role. They are probes, monitors, notifications, and the upkeep of the history.
 
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation } from "../define/definitions.ts";
@@ -9,7 +9,10 @@ interface OnInstance {
   readonly node: Node;
 }
 
-/** The operation is for another role, its resource or node is in maintenance, or it is no longer configured. */
+/**
+ * Why a recurring operation is cancelled: it is for another role, its resource or node is in maintenance, or it is no
+ * longer configured.
+ */
 export type CancelReason = "role" | "maintenance" | "removed";
 
 export type Chore =

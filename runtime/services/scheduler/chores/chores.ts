@@ -1,4 +1,5 @@
-// The chores of a plan. Only those that can run are derived.
+// Derives the chores of a plan: its probes, monitors, notifications, and the upkeep of the history. Unlike a step, a
+// chore that cannot run is simply omitted.
 
 import type { Cluster } from "../compile/cluster.ts";
 import type { Placement } from "../place/placement.ts";

@@ -9,7 +9,9 @@ import type { RoleStep, Steps } from "../steps/step.ts";
 import type { Chore } from "./chore.ts";
 import { type Outlook, stepsOf } from "./outlook.ts";
 
-/** The moment of each notification in an instance's path. A pool's steps run in this order. */
+/**
+ * The notifications in the order of a pool's steps. `after` says which of its own steps an instance has taken by then.
+ */
 const MOMENTS: readonly { verb: Verb; phase: "pre" | "post"; after: "nothing" | "stops" | "starts" }[] = [
   { verb: "demote", phase: "pre", after: "nothing" },
   { verb: "demote", phase: "post", after: "nothing" },
@@ -49,6 +51,7 @@ export function announcedSteps(steps: Steps, audience: readonly Instance[]): rea
   return flatMap(audience, (instance) => stepsOf(steps, instance).filter(({ implied }) => implied !== "expected"));
 }
 
+/** The node on which the instance is active at that moment and can be notified, as a list of at most one. */
 function listeningOn(outlook: Outlook, instance: Instance, after: "nothing" | "stops" | "starts"): readonly Node[] {
   if (instance.frozen !== undefined) return [];
 

@@ -12,7 +12,7 @@ export interface Outlook {
   readonly steps: Steps;
   /** The nodes that can execute an operation now. */
   readonly reachable: ReadonlySet<Node>;
-  /** The nodes that can once the steps are done. The difference lies in remote and guest nodes. */
+  /** The nodes that can execute one after the steps. They differ from `reachable` only in remote and guest nodes. */
   readonly lasting: ReadonlySet<Node>;
 }
 
@@ -33,14 +33,14 @@ export function outlookOf(cluster: Cluster, placement: Placement, steps: Steps):
   return { cluster, placement, steps, reachable, lasting: new Set(nodes.filter(isLasting)) };
 }
 
-/** Its connection was on a member that is gone, and must not or cannot be recovered. */
+/** Whether the node's connection was on a member that is gone, and must not or cannot be recovered. */
 function isCutOff({ links }: Cluster, node: Node): boolean {
   const { connection, host } = links.get(node) ?? {};
   if (host?.heldFor !== undefined) return !connection?.active.some((fact) => fact.node.presence === "online");
   return connection?.frozen !== undefined && connection.active.some((fact) => fact.node.presence === "offline");
 }
 
-/** The history of a node that is being emptied is not compared with the configuration. */
+/** Whether the node's history is kept in line with the configuration. That of a node that is being emptied is not. */
 export function isKeptUp({ leaving, standby }: Node): boolean {
   return !leaving && standby === undefined;
 }

@@ -29,6 +29,7 @@ export function probes(outlook: Outlook): Chore[] {
   return chores;
 }
 
+/** Whether this plan runs probes on the node. */
 function isProbed({ cluster, steps, reachable, lasting }: Outlook, node: Node): boolean {
   if (cluster.distrusted.has(node) || !(reachable.has(node) || lasting.has(node))) return false;
   if (node.kind === "member") return true;

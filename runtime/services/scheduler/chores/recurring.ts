@@ -42,7 +42,10 @@ export function recurring(outlook: Outlook): Chore[] {
   return chores;
 }
 
-/** The history tells operations apart by name and interval, so equal ones cannot run. */
+/**
+ * Whether the operation is to run repeatedly. Two with the same name and interval do not: the history could not tell
+ * them apart.
+ */
 function recurs(operation: Operation, all: readonly Operation[]): boolean {
   if (!operation.enabled || operation.intervalMs === 0 || NOT_RECURRING.has(operation.name)) return false;
   return all.every((other) => other === operation || !isSame(other, operation));
@@ -90,6 +93,7 @@ function nodesFor(outlook: Outlook, instance: Instance, operation: Operation): r
   );
 }
 
+/** Whether the recurring operation runs on the node already, and nothing in the plan ends it. */
 function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Node, operation: Operation): boolean {
   const monitor = factOn(instance, node)?.monitors.find((running) => isSame(running, operation));
   if (monitor === undefined || (monitor.changed && isKeptUp(node))) return false;
@@ -101,6 +105,7 @@ function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Nod
   return reconnection === undefined || reconnection.migration !== undefined;
 }
 
+/** Why a running monitor has to be cancelled. Undefined if it goes on, or ends without a cancellation. */
 function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): CancelReason | undefined {
   const { primitive, removed, frozen } = instance;
   const { node } = fact;

@@ -25,8 +25,8 @@ export function upkeep(outlook: Outlook): Chore[] {
 }
 
 /**
- * The history is that of another agent, or of a removed resource. It is the only record of what runs, so it is kept
- * until the stop.
+ * Whether the history is to be deleted, because it is that of another agent or of a removed resource. It is the only
+ * record of what runs, so it is kept until the stop.
  */
 function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fact): boolean {
   if (!instance.removed && fact.agentChanged !== true) return false;

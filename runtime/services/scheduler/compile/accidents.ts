@@ -1,5 +1,6 @@
-// Warns of settings that have no effect in Pacemaker, or only half of it. Where that is unsafe, Systole enforces them.
-// The others work the same here, since honouring them would move services that have been running with them.
+// Warns of constraints and settings that, by an accident of Pacemaker's implementation, have no effect there or only a
+// partial one. Where that is unsafe, Systole enforces them. The others behave as in Pacemaker, because honouring them
+// would move services that have been running with them.
 
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -11,6 +12,7 @@ import type { Cluster, Colocation, Location, Origin, Subject, TicketDependency }
 
 type Relations = Pick<Cluster, "services" | "locations" | "colocations" | "ticketDependencies">;
 
+/** The group that the service is, or that it clones. */
 export function groupOf({ definition }: Service): Group | undefined {
   const content = definition.kind === "clone" ? definition.content : definition;
   return content.kind === "group" ? content : undefined;
@@ -22,8 +24,8 @@ export function isWithinGroup({ dependent, primary }: Colocation): boolean {
 }
 
 /**
- * Pacemaker may split a group whose members are colocated with each other. These rows run on several nodes, and stay
- * so.
+ * The groups that currently run on several nodes and have a colocation between two of their own members. Pacemaker may
+ * split such a group, and Systole leaves its members where they are.
  */
 export function splitRows(colocations: readonly Colocation[]): Set<Row> {
   const services = new Set(colocations.filter(isWithinGroup).map(({ primary }) => primary.service));
@@ -31,7 +33,7 @@ export function splitRows(colocations: readonly Colocation[]): Set<Row> {
   return new Set([...services].flatMap(({ rows }) => rows.filter(isSplit)));
 }
 
-/** One warning for each constraint that has a text, which completes 'Constraint "ID" '. */
+/** One warning for each constraint for which `textOf` returns a text. The text completes 'Constraint "ID" '. */
 function warnings<Relation extends { readonly origin: Origin }>(
   code: EventCode,
   relations: readonly Relation[],

@@ -3,6 +3,7 @@
 import type { Definition, Role } from "../define/definitions.ts";
 import type { Distrust, Instance, Node, Observation, Service, Ticket } from "../observe/state.ts";
 
+/** A change of role. */
 export type Verb = "demote" | "stop" | "start" | "promote";
 
 export function activates(verb: Verb): boolean {
@@ -55,6 +56,7 @@ export interface Colocation {
   readonly origin: Origin;
 }
 
+/** One side of an ordering, such as "start db". */
 export interface Event {
   readonly subject: Subject;
   readonly verb: Verb;
@@ -67,7 +69,7 @@ export interface Ordering {
   readonly then: Event;
   readonly kind: "mandatory" | "optional" | "serialize";
   /**
-   * This many of `first` suffice, counted in rows for a clone (clone-min, require-all=false); absent if all are needed.
+   * How many of `first` suffice (clone-min, require-all=false). Each copy of a clone counts. Absent if all are needed.
    */
   readonly minimum?: number | undefined;
   /** as-written or inverse: one half of a symmetrical constraint. one-way: symmetrical=false. */
@@ -89,6 +91,6 @@ export interface Cluster extends Observation {
   readonly colocations: readonly Colocation[];
   readonly orderings: readonly Ordering[];
   readonly ticketDependencies: readonly TicketDependency[];
-  /** Every unclean node, now including those of lost tickets. */
+  /** Every node that has to be fenced: those that observe/ has found, and those that a constraint adds. */
   readonly distrusted: ReadonlyMap<Node, Distrust>;
 }

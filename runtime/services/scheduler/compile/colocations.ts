@@ -54,8 +54,8 @@ function sidesOf(scope: Scope, constraint: Element): Pair<Members> {
 }
 
 /**
- * In a sequence each member follows the one before it, as in a group. Members that repel each other do so in every
- * pair.
+ * The pairs within one set, each as dependent and primary. In a sequential set, each member follows the one before it,
+ * as in a group. With a negative score, every two members avoid each other.
  */
 function pairsWithin({ subjects, sequential, attributes }: Members, score: number): Pair<Subject>[] {
   const inOrder = !sequential ? [] : score > 0 ? neighbours(subjects) : allPairs(subjects);
@@ -63,7 +63,10 @@ function pairsWithin({ subjects, sequential, attributes }: Members, score: numbe
   return isReversed ? inOrder : inOrder.map(({ first, next }) => ({ first: next, next: first }));
 }
 
-/** Each set follows the next one. A sequence attaches at one end, and another set at all its members. */
+/**
+ * The pairs between two neighbouring sets, of which the first follows the second. A sequential set takes part only with
+ * the member at its end, and any other set with all its members.
+ */
 function pairsBetween(dependents: Members, primaries: Members): Pair<Subject>[] {
   const heads = dependents.sequential ? dependents.subjects.slice(0, 1) : dependents.subjects;
   const tails = primaries.sequential ? primaries.subjects.slice(-1) : primaries.subjects;

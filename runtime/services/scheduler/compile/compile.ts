@@ -27,6 +27,7 @@ export function compile(observation: Observation): Cluster {
   return frozen.size === 0 ? cluster : withRelations(observe(observation.definitions, frozen));
 }
 
+/** Reads the constraints against an observation. One that cannot be read is ignored, and reported. */
 export function withRelations(observation: Observation): Cluster {
   const { definitions } = observation;
   const scope = { observation, names: namesIn(observation) };
@@ -63,6 +64,7 @@ export function withRelations(observation: Observation): Cluster {
       ignore(constraint, new ConstraintFault(`<${constraint.name}> is not a constraint type`));
   }
 
+  // A location that names the primitive inside a bundle counts only for the promoted role (accidents.ts warns).
   const locations = written.locations.filter(({ subject, role }) => subject.alias === undefined || role === "Promoted");
 
   const recheckAtEpochSeconds = locations.reduce(

@@ -1,5 +1,8 @@
-// Fences for a resource that has never run, or whose node's fence waits, once a lost quorum or ticket requires its stop:
-// another partition or site may be about to start it.
+// Adds the fences that a lost quorum or ticket makes urgent.
+//
+// A failed stop normally gets its node fenced. It only blocks the resource if that has never run, or while the fence
+// has to wait (`Fact.spared`, `Fact.fence`). Once a lost quorum or ticket requires the stop, the node is fenced after
+// all, because another partition or site may be about to start the resource.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { lacksQuorum } from "../observe/queries.ts";
@@ -9,6 +12,7 @@ import { isWithheld } from "./tickets.ts";
 
 type Relations = Pick<Cluster, "orderings" | "colocations" | "ticketDependencies">;
 
+/** The nodes that have to be fenced, including those for such a failure. */
 export function withEscalations(observation: Observation, relations: Relations): Observation["distrusted"] {
   const blocked = observation.instances.filter(({ frozen }) => frozen === "failed");
   if (blocked.length === 0 || !observation.definitions.properties.fencingEnabled) return observation.distrusted;
@@ -25,6 +29,7 @@ export function withEscalations(observation: Observation, relations: Relations):
   return distrusted;
 }
 
+/** Whether the lack of quorum requires the instance to stop. */
 function hasLostQuorum(observation: Observation, { primitive }: Instance): boolean {
   const mayStay =
     observation.definitions.properties.noQuorumPolicy === "freeze" || primitive.settings.requires === "nothing";
@@ -47,7 +52,7 @@ function withoutTicket({ ticketDependencies, orderings, colocations }: Relations
       if (score >= INFINITY && primary.service === service) services.add(dependent.service);
   }
 
-  // What needs the ticket only as a primary may run without it.
+  // A service that needs the ticket only for the promoted role need not stop if no copy is promoted.
   for (const { subject, role } of stopping) {
     const isPromoted = subject.rows.flat().some(({ active }) => active.some((fact) => fact.role === "Promoted"));
     if (role === "Promoted" && !isPromoted) services.delete(subject.service);

@@ -1,7 +1,8 @@
-// The resources that have no place in a guest, because a guest's machine needs them.
+// Finds the "outsiders" of each guest node: the resources that must not run in the guest, because its virtual machine
+// needs them. An example is the file system that holds the machine's disk.
 //
 // A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the
-// guest. A failed probe counts as a copy.
+// guest. A failed probe counts as a copy, so outsiders are not probed there either.
 
 import { append, flat, flatMap, memoize } from "../../../kernel/objects.ts";
 import { copiesOf, isActiveOn } from "../observe/queries.ts";

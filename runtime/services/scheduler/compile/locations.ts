@@ -78,6 +78,8 @@ function targetsOf(scope: Scope, constraint: Element): Target[] {
     throw new ConstraintFault(`its rsc-pattern "${source}" cannot be read: ${read.fault.replace(/\.$/, "")}`);
   return flatMap(scope.names.wholes, (subject) => {
     const groups = read.pattern.match(subject.id);
+
+    // A pattern selects the resources that match. An inverted pattern selects those that do not.
     return (groups === undefined) === read.inverted ? [{ subject, role, groups }] : [];
   });
 }

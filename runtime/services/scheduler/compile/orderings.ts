@@ -76,7 +76,7 @@ function orderBetween(first: Side, next: Side, { kind, direction, origin }: Mann
 
   // Every pair is ordered, even in a sequence, because the members at its ends may have nothing to do.
   const add = (before: Side, verb: Verb, after: readonly Event[], direction: Manner["direction"]): void => {
-    // Whatever goes down is awaited in full.
+    // require-all=false applies only to starts and promotions. Every stop and demotion is awaited.
     const isAnyOf = activates(verb) && parseBoolean(before.attributes["require-all"]) === false;
     const events = eventsOf(before, verb);
     const minimum = isAnyOf ? 1 : undefined;

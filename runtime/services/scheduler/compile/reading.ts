@@ -11,6 +11,7 @@ import type { Observation } from "../observe/state.ts";
 import type { Subject } from "./cluster.ts";
 import type { Names } from "./subjects.ts";
 
+/** What a constraint is read against. */
 export interface Scope {
   readonly observation: Observation;
   readonly names: Names;
@@ -61,6 +62,7 @@ export function sideOf(
   return { subjects: subjectsNamed(scope, name), sequential: false, attributes };
 }
 
+/** Whether the name is that of a tag or template, and so stands for several resources. */
 export function isList({ names }: Scope, name = ""): boolean {
   return names.lists.has(name) && !names.subjects.has(name);
 }
@@ -78,7 +80,7 @@ function subjectsNamed({ names }: Scope, name: string): Subject[] {
   });
 }
 
-/** Undefined for every role, which Started also means. */
+/** Parses the role that a constraint names. Undefined stands for every role, which Started also means. */
 export function roleIn(text: string | undefined): Role | undefined {
   if (text === undefined || text === "") return undefined;
   const role = parseRole(text);

@@ -20,6 +20,7 @@ export interface Names {
   readonly enclosing: ReadonlyMap<string, string>;
 }
 
+/** Indexes every name that a constraint can use. Of two resources with one name, the first counts. */
 export function namesIn({ services, definitions }: Observation): Names {
   const wholes = services.map(wholeOf);
   const subjects = new Map<string, Subject>();
@@ -56,6 +57,7 @@ function wholeOf(service: Service): Subject {
   return { id, service, definition, whole: true, rows: rows.map(({ instances }) => instances) };
 }
 
+/** The subjects within a service: each instance, and each copy of a cloned group. */
 function partsOf(service: Service): Subject[] {
   if (service.definition.kind === "primitive") return [];
 

@@ -25,6 +25,7 @@ export function ticketDependenciesOf(scope: Scope, constraint: Element): TicketD
   });
 }
 
+/** Whether this site must not use the ticket: it is not granted, or is in standby. */
 export function isWithheld({ ticket }: TicketDependency): boolean {
   return !ticket.granted || ticket.standby;
 }

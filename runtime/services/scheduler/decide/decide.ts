@@ -1,7 +1,9 @@
-// Places the resources, derives the steps and orders them.
+// Places the resources, derives the steps and orders them. README.md in this directory explains why that is repeated.
 //
-// Without a connection, the services of a guest could only go down with its machine. So a machine that has to stop
-// waits for one more plan, if its guest can be connected meanwhile.
+// Two situations of remote and guest nodes show only in a finished plan, so the CIB is read and planned again:
+// - The owner of a remote node is in maintenance, and no member can take over. The node then shares the maintenance.
+// - A virtual machine has to stop, but its guest has no connection, so the services there could only go down with the
+//   machine. If the guest can be connected, the stop waits for the next plan.
 
 import { deriveChores } from "../chores/chores.ts";
 import { stepOf } from "../chores/outlook.ts";
@@ -44,11 +46,13 @@ function decisionsFor(cluster: Cluster): Ordered {
   const { problems } = decisions;
   if (problems.length === 0) return decisions;
 
-  // The next plans will meet the cycle too.
+  // The orderings form a cycle. The next plans will meet it too, so the projections must be ordered as well.
   return { ...ordered(atRest(decisions, (next) => ordered(decideFeasible(next)))), problems };
 }
 
-/** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
+/**
+ * Orders the steps. Those that wait for each other in a cycle show only then, and are held like other blocked steps.
+ */
 function ordered(unordered: Decisions): Ordered {
   const problems: PlanRemark[] = [];
   let holds: Decisions["holds"] = new Map();
@@ -82,7 +86,8 @@ function withoutSuccessor({ cluster, steps }: Decisions): string[] {
 /** The guests that may run services and have no connection, and whose healthy machine is to stop. */
 function unconnectedGuests(decisions: Decisions): string[] {
   const { links, distrusted } = decisions.cluster;
-  // A node that is leaving would take a machine that is left alone for one that may stay.
+
+  // On a node that is shutting down, the stop cannot wait: the node would leave with the machine still running.
   const canWait = ({ node, failed, pending }: Fact): boolean =>
     failed === undefined && pending === undefined && !node.leaving && !distrusted.has(node);
 

@@ -1,11 +1,12 @@
-// The steps of a healthy instance that wait, because they would fail.
+// Finds the steps of a healthy instance that are put off, because they would fail: a live migration that has failed
+// before, and a restart or promotion while the agent cannot report the state. rounds.ts holds them like blocked steps.
 
 import type { Decisions } from "../explain/decisions.ts";
 import { mustNotMigrate } from "../observe/broken-migrations.ts";
 import { blindnessOf, copiesOf, factOn, isUnknown } from "../observe/queries.ts";
 import { type BlockedStep, chainOf, type Premise, type RoleStep } from "../steps/step.ts";
 
-/** Another service cannot recover without the step. */
+/** The causes for which a restart is not put off, because another service cannot recover without it. */
 const PRESSING: ReadonlySet<Premise["kind"]> = new Set(["failure", "distrust", "multiple-active", "unfencing"]);
 
 export function deferredSteps(decisions: Decisions, steps: readonly RoleStep[]): BlockedStep[] {
@@ -18,7 +19,10 @@ function repeatedMigration(step: RoleStep): BlockedStep[] {
   return [{ ...step, migration: undefined, blocked: { kind: "failed-migration", instance, node: migration.target } }];
 }
 
-/** A promotion, and a restart in place, could only end in a fence while no monitor can confirm it. */
+/**
+ * The promotions, and the restarts in place, of instances whose state no monitor can confirm. They could only end in a
+ * fence.
+ */
 function blindSteps({ steps: { paths } }: Decisions, steps: readonly RoleStep[]): BlockedStep[] {
   const canWait = ({ instance, node, operation, why, blocked, implied }: RoleStep): boolean => {
     if (blocked || implied) return false;

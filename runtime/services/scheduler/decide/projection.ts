@@ -1,4 +1,4 @@
-// The cluster as the next plan will find it, if every step succeeds.
+// The projection: the cluster as the next plan will find it, if every step succeeds. rest.ts plans on it.
 
 import { amended, flatMap, NONE } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -13,13 +13,13 @@ import type { NodeStep, Path, RoleStep } from "../steps/step.ts";
 interface Outcome {
   readonly paths: readonly Path[];
   readonly nodes: readonly Node[];
-  /** Their history is erased. */
+  /** The nodes that the plan fences. Their history is erased. */
   readonly fenced: ReadonlySet<Node>;
 }
 
 const runs = ({ blocked }: NodeStep | RoleStep) => blocked === undefined;
 
-/** Nodes and instances keep their indexes. */
+/** The cluster after the plan. Nodes and instances keep their indexes. */
 export function projectionOf({ cluster, steps }: Decisions): Cluster {
   const fences = steps.nodeSteps.filter((step) => step.operation === "fence" && runs(step));
   const fenced = new Set(fences.map(({ node }) => node));

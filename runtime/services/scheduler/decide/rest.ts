@@ -1,8 +1,9 @@
-// Takes a cluster straight to the placement on which it rests.
+// Takes a cluster straight to the placement on which it comes to rest, which is one that no further plan changes.
 //
-// Placement is greedy, and depends on where resources run, so the next plan may overturn this one. Before a healthy
-// instance is interrupted, the plans are followed until a placement recurs. Of those that recur, the plan goes to the
-// one with the fewest interruptions. From there the same search finds none with fewer, so the cluster stays.
+// Placement is greedy, and depends on where resources run, so the next plan may overturn this one. A resource would
+// then be interrupted twice. So before a healthy instance is interrupted, the next plans are computed in advance, until
+// a placement recurs. Of those that recur, the plan goes to the one with the fewest interruptions. From there the same
+// search finds none with fewer, so the cluster stays.
 
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
@@ -19,6 +20,7 @@ import { allSteps, goesDown, interrupts } from "./rounds.ts";
 /** If no placement recurs within this many plans, each of them is a candidate. */
 const MAX_PLANS = 12;
 
+/** Returns the `direct` plan, or one that leads to the placement on which the cluster would come to rest. */
 export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Decisions): Decisions {
   const steps = allSteps(direct);
   if (!steps.some(interrupts)) return direct;
@@ -41,7 +43,7 @@ export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Deci
   return ranked(candidates, (candidate) => [-allSteps(candidate).filter(interrupts).length])[0] ?? direct;
 }
 
-/** The usual case, which needs no steps to tell: the next placement is the same. */
+/** Whether the next placement is the same. That is the usual case, and is found without deriving steps. */
 function isStable(direct: Decisions, next: Cluster): boolean {
   const { assignments } = place(next);
   return direct.steps.paths.every(
@@ -49,7 +51,10 @@ function isStable(direct: Decisions, next: Cluster): boolean {
   );
 }
 
-/** Equal for plans that leave the same running, of what the present plan may touch. */
+/**
+ * A key that is equal for two plans if they leave each instance that is not frozen on the same node and in the same
+ * role.
+ */
 function outcomeOf({ instances }: Cluster, { steps }: Decisions): string {
   const places = instances
     .filter(({ frozen }) => frozen === undefined)
@@ -60,7 +65,7 @@ function outcomeOf({ instances }: Cluster, { steps }: Decisions): string {
   return places.sort().join();
 }
 
-/** The plan that ends where a later one does. Undefined if that cannot be reached at once. */
+/** A plan from the present state to where `later` ends. Undefined if one plan cannot get there. */
 function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
   if (later === direct) return direct;
 
@@ -85,7 +90,8 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
   const placement = { ...direct.placement, assignments };
   const decisions = { cluster, placement, holds, steps: deriveSteps(cluster, placement, holds) };
 
-  // A start may have been possible only on the way, which is no reason to take that way.
+  // Each running instance must reach its end. A stopped one need not: its start may have been possible only on the way,
+  // which is no reason to take that way.
   const arrives = ({ node, role }: Assignment, index: number) => {
     const path = decisions.steps.paths[index];
     return cluster.instances[index]?.active.length === 0 || (path?.node === node && path?.role === role);
@@ -103,6 +109,7 @@ const PASSING: ReadonlySet<Source["kind"]> = new Set([
   "no-promotion-score",
 ]);
 
+/** Whether the shortcut assigns a node or a role that one of those obstacles still forbids. */
 function isPremature({ node, role, terms, promotion, why }: Assignment): boolean {
   if (why.kind !== "rest" || node === undefined) return false;
 

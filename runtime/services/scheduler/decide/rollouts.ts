@@ -1,7 +1,7 @@
 // Rollouts: the containers of a changed bundle are replaced one at a time.
 //
-// A first plan keeps every outdated replica. If it shows that all others are healthy and stay so, a second plan replaces
-// one. Nothing is remembered, so a new coordinator, a cleanup and an undo need no rule of their own.
+// A first plan keeps every outdated replica. If it shows that all others are healthy and stay so, a second plan
+// replaces one. Nothing is remembered, so a new coordinator, a cleanup and an undo need no rule of their own.
 
 import type { Rollout } from "../../../model/records/rollouts.ts";
 import { named } from "../../../model/status/format.ts";
@@ -35,6 +35,7 @@ interface Replica {
   readonly isEmpty: boolean;
 }
 
+/** The state of one bundle's rollout in this plan. */
 interface Turn {
   readonly bundle: string;
   readonly outdated: readonly Replica[];
@@ -67,15 +68,17 @@ export function decideWithRollouts(cluster: Cluster): { decided: Decided; rollou
   return { decided, rollouts: turns.flatMap((turn) => rolloutOf(turn, decided) ?? []) };
 }
 
+/** Chooses the replicas to replace now, from the `first` plan, which keeps them all. */
 function turnOf({ id: bundle, rows, pool }: Service, first: Decided): Turn {
   const replicas = rows.filter(({ surplus }) => !surplus).map((row) => replicaOf(bundle, row, first));
   const outdated = replicas.filter((replica) => replica.isOutdated);
 
-  // These have nothing to lose, and the change may be their repair.
+  // A replica whose resource has failed and is stopped has nothing to lose, and the change may be its repair.
   const broken = outdated.filter(({ isEmpty, hasFailures, isBusy }) => isEmpty && hasFailures && !isBusy);
   if (broken.length > 0) return { bundle, outdated, due: broken, obstacle: undefined };
 
-  // A replacement that has begun comes first. But after a cleanup, the primary also seems down until its probe.
+  // The primary comes last, and before it the frozen replicas. Of the others, one that is down comes first, since its
+  // replacement may have begun. After a cleanup, the primary also seems down until its probe.
   const lacksPrimary =
     pool?.promotable === true && replicas.filter((replica) => replica.isPromoted).length < pool.promotedMax;
   const mayBePrimary = ({ isPromoted, isUp, isEmpty }: Replica) => isPromoted || (lacksPrimary && !isUp && !isEmpty);
@@ -126,7 +129,7 @@ function obstacleAmong(replicas: readonly Replica[], bundle: string): string | u
   return `${down.name} is down. "systole resource why ${bundle}" says why. Bring it back, or replace the others yourself: "systole resource restart ${bundle} --node NODE".`;
 }
 
-/** Undefined if the plan stops all outdated replicas for another reason. */
+/** The report on a rollout. Undefined if the plan stops all outdated replicas for another reason. */
 function rolloutOf({ bundle, outdated, due, obstacle }: Turn, { plan }: Decided): Rollout | undefined {
   const stopped = new Set(plan.tasks.flatMap((task) => (task.kind === "role" && isStop(task) ? task.instance.id : [])));
   if (outdated.every((replica) => stopped.has(replica.container) && !due.includes(replica))) return undefined;

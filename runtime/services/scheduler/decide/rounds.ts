@@ -1,5 +1,6 @@
-// Decides first what cannot happen. Each round places the resources and derives their steps; those that are blocked
-// become holds for the next. So nothing yields to a step that never runs, or restarts for it.
+// Plans in rounds, until the placement asks for nothing that cannot happen. Each round places the resources and derives
+// their steps. A step that is blocked becomes a hold, which the next round's placement works around. So no resource
+// makes way, or restarts, for a step that never runs. README.md in this directory has an example.
 
 import { amended, flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -27,7 +28,8 @@ export function decideFeasible(cluster: Cluster, known: Held = new Map()): Decis
     last = round(cluster, withHolds(last.holds, last, obstacles));
   }
 
-  // What a blocked step has left free is no reason to disturb a cluster that is at rest.
+  // If every step of the first round is blocked, the cluster is at rest. It stays so, even if the holds have freed a
+  // node that another resource would prefer.
   return last !== first && allSteps(first).every(isBlocked) && allSteps(last).some(interrupts) ? first : last;
 }
 
@@ -68,7 +70,7 @@ export function goesDown({ operation }: RoleStep): boolean {
   return operation === "stop" || operation === "demote";
 }
 
-/** It stops or demotes a healthy copy. */
+/** Whether the step stops or demotes a healthy copy. */
 export function interrupts(step: RoleStep): boolean {
   const { instance, node, blocked, implied } = step;
   return goesDown(step) && !blocked && !implied && factOn(instance, node)?.failed === undefined;
@@ -81,21 +83,26 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const deferred = deferredSteps(decisions, steps).filter((step) => !holdOn(holds, step.instance, step.operation));
   if (deferred.length > 0) return deferred;
 
+  // The blocked steps that are not held yet. Only a held step has `wanted`.
   const fresh = steps.filter((step): step is BlockedStep => isBlocked(step) && !("wanted" in step));
 
+  // Stops and demotions come first.
   const stays = (step: BlockedStep) => goesDown(step) && !holdOn(holds, step.instance, step.operation);
   const stuck = new Set(fresh.filter(stays).map(({ instance }) => instance));
   if (stuck.size > 0) return fresh.filter(({ instance }) => stuck.has(instance));
 
+  // Blocked starts and promotions are worth another round only if they may harm another resource.
   const arrivals = fresh.filter((step) => !goesDown(step));
   if (arrivals.length === 0 || !mayCostOthers(decisions)) return [];
 
-  // A second hold stops a running copy, whose restart or missing peer may be due only to one of the other arrivals.
+  // A second hold would stop a running copy. Such steps are held last, because the copy's restart or missing peer may
+  // be due only to one of the other arrivals.
   const isCrowded = decisions.placement.assignments.some(isCrowdedOut);
   const missingIn = linkCounter(({ kind }) => isCrowded && kind === "missing");
   const patienceFor = ({ instance, blocked }: BlockedStep) =>
     instance.active.length === 0 ? 0 : 2 * missingIn(blocked) + Number(holdOn(holds, instance, "start") !== undefined);
 
+  // Among the rest, hold those whose obstacle is least likely to disappear in a later round.
   const doubtsIn = linkCounter((link) => mayChange(decisions, link));
   return lowest(lowest(arrivals, patienceFor), ({ blocked }) => doubtsIn(blocked));
 }
@@ -117,6 +124,7 @@ function mayCostOthers(decisions: Decisions): boolean {
   return allSteps(decisions).some(costs) || decisions.placement.assignments.some(isCrowdedOut);
 }
 
+/** Whether the instance has no node, and a lack of capacity or a negative colocation counts against it. */
 function isCrowdedOut({ node, terms }: Assignment): boolean {
   if (node !== undefined) return false;
   return terms.some(({ why }) => why.kind === "capacity" || (why.kind === "colocation" && why.colocation.score < 0));
@@ -129,7 +137,9 @@ function mayChange(decisions: Decisions, link: Premise): boolean {
   return link.instance.service.pool !== undefined || link.tie.kind === "connection" || link.tie.kind === "host";
 }
 
-/** What blocks a copy of a clone may be peculiar to its node. */
+/**
+ * Whether the step would be blocked on any other node too. What blocks a copy of a clone may be peculiar to its node.
+ */
 function isBlockedEverywhere({ instance: { service }, blocked }: BlockedStep): boolean {
   const cause = chainOf(blocked, ({ tie }) => tie !== undefined).at(-1);
   if (service.definition.kind !== "clone") return service.pool === undefined;

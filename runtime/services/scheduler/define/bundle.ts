@@ -25,6 +25,7 @@ import { clonePoolOf, settingsOf } from "./settings.ts";
 const ADDRESS_AGENT = { class: "ocf", provider: "heartbeat", type: "IPaddr2" };
 const MONITOR = { name: "monitor", interval: "60s" };
 
+/** The definition of a bundle, or the problem for which it is ignored. */
 export function bundleOf(environment: Environment, resource: ConfiguredResource): Bundle | PlanRemark {
   const { id, config, meta } = resource;
   const engine = engineOf(config);
@@ -59,6 +60,7 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
 
 function poolOf({ meta, children: [inner] }: ConfiguredResource, engine: Element, network: Blueprint["network"]): Pool {
   const promotedMax = promotedReplicas(engine);
+
   // Without addresses of their own, two replicas on a node would share the control port.
   const sharesPort = inner !== undefined && network["ip-range-start"] === undefined;
   const perNode = sharesPort ? 1 : Math.max(1, countOf(engine.attributes["replicas-per-host"]) ?? 0);

@@ -10,7 +10,8 @@ import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";
 
 /**
- * unknown: the entry has no digest. A resource that is running is then restarted, as its parameters cannot be trusted.
+ * What a difference between a history entry and the configuration calls for. "unknown": the entry has no digest. A
+ * running resource is then restarted, as its parameters cannot be trusted.
  */
 export type Change = "none" | "reload" | "restart" | "unknown";
 
@@ -26,7 +27,10 @@ interface Call {
   readonly timeoutMs: number | undefined;
 }
 
-/** For a recurring operation, any result but "none" means that it must be rescheduled. */
+/**
+ * Compares a history entry with the present definition of its operation. For a recurring operation, any result but
+ * "none" means that it must be rescheduled.
+ */
 export function changeOf(definitions: Definitions, primitive: Primitive, node: NodeValues, entry: Element): Change {
   const { operation: name = "", interval } = entry.attributes;
   const intervalMs = Math.max(0, Number(interval) || 0);
@@ -48,11 +52,13 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   // A probe may report the parameters with which the service was started.
   if (intervalMs === 0 && compareAs("start", node.name) === "none") return "none";
 
-  // A monitor begins again, which tells the node of the change.
+  // A container need not restart when the number of replicas changes. Its monitor is rescheduled instead, which tells
+  // the node of the change (`resizedOptions` in container.ts).
   for (const overrides of intervalMs === 0 ? (primitive.tolerated?.() ?? []) : [])
     if (compareAs(name, node.name, overrides) === "none") return "none";
 
-  // The container may run on a remote or guest node. If it moves, its connection restarts in any case.
+  // The address of a bundle's connection is the node of its container, so any node's name is accepted. If the container
+  // moves, the connection restarts in any case.
   const hosts = usesHostAddress(primitive) ? nodeNames(definitions) : [];
   return hosts.some((host) => compareAs(name, host) === "none") ? "none" : change;
 }
@@ -108,6 +114,10 @@ function compareAllSpellings(definitions: Definitions, call: Call, entry: Elemen
   return (["none", "reload", "unknown"] as const).find((mildest) => changes.includes(mildest)) ?? "restart";
 }
 
+/**
+ * An entry has up to three digests: of all parameters, of those whose change needs a restart instead of a reload, and
+ * of those that are not secret.
+ */
 function compare(definitions: Definitions, call: Call, { attributes }: Element): Change {
   const { "op-digest": whole, "op-restart-digest": restart, "op-secure-digest": secure } = attributes;
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
@@ -154,7 +164,7 @@ function digestOf({ options }: Definitions, values: Values, counts?: (name: stri
   return options.md5Hex(digestText(values, counts));
 }
 
-/** Without secrets, the timeout, and the parameters that the fencer keeps from a device's agent. */
+/** The digest without secrets, the timeout, and the parameters that the fencer keeps from a device's agent. */
 function secureDigest(
   definitions: Definitions,
   { isFenceDevice }: Primitive,

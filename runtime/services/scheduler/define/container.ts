@@ -46,8 +46,9 @@ export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Re
 }
 
 /**
- * The options that the container may have had with another number of replicas. They list all replicas for its
- * /etc/hosts, where a name too many does no harm. Its monitor adds the missing ones (node/remote/replica-hosts.ts).
+ * The `run_opts` that the container would have been started with under other numbers of replicas. They differ only in
+ * the replicas that they list for /etc/hosts, so they are no reason to restart it: a surplus name does no harm, and the
+ * container's monitor adds the missing ones (node/remote/replica-hosts.ts).
  */
 export function* resizedOptions(blueprint: Blueprint, host: ReplicaHost): Iterable<ReadonlyMap<string, string>> {
   const { bundle, engine, network, hosts } = blueprint;

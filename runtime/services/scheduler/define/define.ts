@@ -38,7 +38,7 @@ interface Reading {
 /** What the configuration alone decides. */
 type Configured = Omit<Definitions, "cib" | "options" | "nowEpochSeconds" | "configuration" | "ruleInput">;
 
-/** A coordinator plans the same configuration again and again. Unless that depends on the time, it is read once. */
+/** Caches the definitions of each configuration that does not depend on the time. A coordinator plans it many times. */
 const timeless = new WeakMap<Configuration, Configured>();
 
 export function define(cib: Element, options: Environment["options"]): Definitions {
@@ -75,6 +75,7 @@ function readConfiguration(setting: Omit<Environment, keyof Configured>): Config
   const usesUnfencing = properties.fencingEnabled && flatMap(configured, primitivesOf).some(mentionsUnfencing);
 
   const isUniform = childNamed(configuration, "op_defaults")?.children.every((set) => variableParts(set).length === 0);
+
   const shared: Shared = { operations: isUniform === false ? undefined : new Map(), digests: [] };
   const problems: PlanRemark[] = [];
   const reading: Reading = {

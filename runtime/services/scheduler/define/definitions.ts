@@ -27,8 +27,9 @@ export interface Settings {
   readonly stickiness: number;
   /** INFINITY if there is none. */
   readonly migrationThreshold: number;
-  /** No migration-threshold is set, not even INFINITY. */
+  /** It leaves a node on which it keeps crashing. True only if no migration-threshold is set, not even INFINITY. */
   readonly avoidsCrashLoops: boolean;
+  /** It avoids a node whose network link has no carrier (follow-carrier). */
   readonly followsCarrier: boolean;
   /** 0: failures never expire. */
   readonly failureTimeoutMs: number;
@@ -59,6 +60,7 @@ export interface Operation {
   readonly element?: Element | undefined;
 }
 
+/** A cached digest of a primitive's parameters. */
 export interface Digest {
   /** Covered only for a recurring operation. */
   readonly timeoutMs: number | undefined;
@@ -118,14 +120,16 @@ export interface Group extends Common {
 export interface Pool {
   /** Absent if it defaults to the number of nodes. */
   readonly size?: number | undefined;
-  /** It was meant to be unique but cannot be, so its size is at most the number of nodes. */
+  /** It has globally-unique=true, but its agent takes no parameters. Its size is at most the number of nodes. */
   readonly forcedAnonymous?: boolean;
+  /** clone-node-max, or replicas-per-host. */
   readonly perNode: number;
   /** clone-min. */
   readonly minimum: number;
   readonly promotable: boolean;
   readonly promotedMax: number;
   readonly promotedPerNode: number;
+  /** The copies have identities (globally-unique). Otherwise they are anonymous, and so interchangeable. */
   readonly unique: boolean;
   readonly notify: boolean;
   readonly ordered: boolean;

@@ -29,11 +29,14 @@ export function operationOf(
     (MIGRATIONS.has(name) ? findOperation(primitive.operations, "migrate", intervalMs) : undefined);
   // Only a fence device's parameters, which may differ by node, affect an operation.
   const variesByNode = node !== undefined && primitive.isFenceDevice && primitive.hasParameterRules;
-  // These take a default from the primitive's monitors.
+
+  // A probe takes its default timeout from the primitive's monitors, and a demotion its default on-fail.
   const borrows = isProbe({ name, intervalMs }) || name === "demote";
   if (configured?.name === name && !borrows && !variesByNode) return configured;
 
   const slot = { name, intervalMs, element: configured?.element };
+
+  // An operation that consists only of defaults is the same for most primitives, so they share one object.
   const isPlain = !primitive.isFenceDevice && primitive.hostedBy === undefined;
   const isCommon = isPlain && configured === undefined && intervalMs === 0 && name !== "demote";
   const shared = isCommon ? environment.shared.operations : undefined;
@@ -49,7 +52,7 @@ export function dependsOnTime({ meta }: Operation): boolean {
   return meta.has("interval-origin");
 }
 
-/** The <op> elements of a primitive whose `operations` are still empty. */
+/** Reads a primitive's <op> elements. It is called while `primitive.operations` is still empty. */
 export function readOperations(environment: Environment, primitive: Primitive): Operation[] {
   const lists = primitive.element.children.filter(({ name }) => name === "operations");
   const elements = flatMap(lists, (list) => environment.ruleInput.resolve(list)?.children ?? []);
@@ -62,7 +65,7 @@ export function readOperations(environment: Environment, primitive: Primitive): 
     });
 }
 
-/** An enabled one is preferred. */
+/** The operation with this name and interval. An enabled one is preferred to a disabled one. */
 export function findOperation(
   operations: readonly Operation[],
   name: string,
@@ -116,7 +119,8 @@ function withDefaults(environment: Environment, primitive: Primitive, slot: Slot
 }
 
 /**
- * By precedence: the attributes of the <op>, its meta attributes, for a probe the monitor's timeout, and the defaults.
+ * The meta attributes of an operation. By precedence: the attributes of the <op>, its meta attributes, for a probe the
+ * monitor's timeout, and the defaults.
  */
 function writtenMeta(environment: Environment, primitive: Primitive, slot: Slot): Map<string, string> {
   const meta = new Map<string, string>();
@@ -182,6 +186,7 @@ function isPolicyAllowed({ name, intervalMs }: Slot, meta: Map<string, string>):
   return name === "promote" || (name === "monitor" && intervalMs > 0 && parseRole(meta.get("role")) === "Promoted");
 }
 
+/** The on-fail policy in effect. `text` is the configured one. */
 function policyOf({ properties }: Environment, { hostedBy }: Primitive, name: string, text?: string): OnFail {
   const policy = text === "nothing" ? "ignore" : choiceOf(POLICIES, text);
   if (policy === "fence" && !properties.fencingEnabled) return "stop";

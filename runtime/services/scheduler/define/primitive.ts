@@ -71,7 +71,7 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
   return primitive;
 }
 
-/** An earlier owner prevails. */
+/** The amounts in the <utilization> sets of these elements. For each name, the first element that has it prevails. */
 export function utilizationOf({ ruleInput }: Environment, owners: readonly (Element | undefined)[]): Amounts {
   if (owners.every((owner) => childNamed(owner, "utilization") === undefined)) return NO_VALUES;
 

@@ -1,4 +1,4 @@
-// Faults in the configuration of resources and nodes.
+// Problems in the configuration of resources and nodes.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { EventCode } from "../../../kernel/event-codes.ts";
@@ -72,7 +72,7 @@ export function promotionProblems(primitives: readonly Primitive[]): PlanRemark[
   });
 }
 
-/** `option` sets the size of a clone or bundle. */
+/** Reports a clone or bundle that is too large. `option` is the name of the option that sets its size. */
 export function sizeProblems(id: string, option: string, value = ""): PlanRemark[] {
   if ((leadingInteger(value) ?? 0) <= MAX_COUNT) return [];
 

@@ -45,7 +45,7 @@ export function does({ actions }: InstanceExplanation, ...wanted: readonly strin
   return actions.some(({ operation, state }) => wanted.includes(operation) && state !== "blocked");
 }
 
-/** An instance's key has its number, which the graph's key lacks for an anonymous copy. */
+/** The key names an instance with its number, although the graph's key lacks that for an anonymous copy. */
 function nameOf({ cluster }: Decisions, task: Task): Pick<ActionExplanation, "operation" | "operationKey" | "node"> {
   return {
     ...keyOf(task, cluster.definitions.properties.fencingAction),
@@ -76,7 +76,7 @@ function waitsOf(outcome: Outcome, task: Task): WaitExplanation[] {
   return waits.sort((left, right) => compareText(left.operationKey, right.operationKey));
 }
 
-/** The other rules order the parts of one resource. */
+/** The code that a report gives for an edge, by its rule. The rules without one order the parts of one resource. */
 const WAIT_CODES: Readonly<Partial<Record<Rule, string>>> = {
   group: "group",
   replica: "bundle",

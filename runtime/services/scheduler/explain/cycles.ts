@@ -11,6 +11,7 @@ import type { BlockedStep } from "../steps/step.ts";
 
 const MAX_NAMED = 4;
 
+/** The problem to report, and the steps of the cycle as blocked ones. Undefined if the cycle has no step. */
 export function reportCycle(
   { orderings }: Cluster,
   cyclic: readonly Task[],

@@ -4,7 +4,7 @@ import { given } from "../../../kernel/objects.ts";
 import type { InstanceExplanation, Reason, Schedule } from "../result.ts";
 import { does } from "./action-explanation.ts";
 
-/** Further ones are only counted. */
+/** The most disturbances that are described. Further ones are only counted. */
 const MAX_LISTED = 100;
 
 export interface Disturbance {

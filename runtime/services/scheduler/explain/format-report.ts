@@ -67,7 +67,9 @@ export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () 
   return lines;
 }
 
-/** The search for remedies does not cover implicit resources. */
+/**
+ * The bundles with a part that failures have banned. They get fixed advice, since the search does not cover such parts.
+ */
 function bannedBundles({ cib, all }: ExplainReport, implicit: readonly string[]): Set<string> {
   const banned = all.filter((one) => implicit.includes(one.resource) && isBannedByFailures(one));
   return new Set(banned.flatMap(({ resource }) => implicitResource(cib, resource)?.bundle ?? []));

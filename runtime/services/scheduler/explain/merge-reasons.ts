@@ -7,6 +7,7 @@ import { type Mention, phraseOf } from "./reasons/phrase.ts";
 import type { NodeReport } from "./remedies/searches.ts";
 import type { InstanceReport } from "./report.ts";
 
+/** How a sentence names its nodes: by their names, or by a pronoun. */
 type Form = (mention: Mention) => string;
 
 const PRONOUN: Form = ({ pronoun }) => pronoun;

@@ -20,6 +20,8 @@ export function nodeView(name: string, all: readonly InstanceExplanation[]): Nod
   const is = (node: string | undefined) => sameText(node, name);
   const here = all.filter((one) => one.activeOn.some(is));
   const wanted = all.filter((one) => is(one.node));
+
+  // The node gets as many copies of this clone as it may, so the other copies are not listed.
   const full = ({ room }: InstanceExplanation) =>
     room !== undefined && wanted.filter((one) => one.room?.of === room.of).length >= room.most;
   const away = all.filter((one) => !here.includes(one) && !wanted.includes(one) && !full(one));

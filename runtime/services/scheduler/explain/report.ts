@@ -69,7 +69,7 @@ export function instancesOf(cib: Element, all: readonly InstanceExplanation[], i
   return [...containers, ...failed, ...all.filter(({ resource }) => ids.has(baseId(resource)))];
 }
 
-/** Undefined if the resource does not exist. */
+/** Plans the CIB, and builds the report. Undefined if the requested resource does not exist. */
 export function explainReport(request: ReportRequest): ExplainReport | undefined {
   const { cib, resource, node, brief, isOverview, schedule } = request;
   const plan = schedule(cib, { explain: true });
@@ -103,7 +103,10 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
   };
 }
 
-/** An enabled instance does not run, lacks a primary, or has failed on the node. A node that is down has no remedy. */
+/**
+ * Returns the test whether an overview searches a remedy for an instance on a node: the instance is enabled, and does
+ * not run, lacks a primary, or has failed there. A node that is down has no remedy.
+ */
 function troubleIn(all: readonly InstanceExplanation[]) {
   const promoted = all.filter((one) => one.role === "Promoted" && !isBlocked(one, "promote"));
   const withPrimary = new Set(promoted.map(({ resource }) => baseId(resource)));
@@ -121,6 +124,7 @@ function troubleIn(all: readonly InstanceExplanation[]) {
 
 const UNFIXABLE: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
 
+/** The goals for which a remedy is searched, for one instance on one node. */
 function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, isNodeNamed: boolean): Goal[] {
   // A bundle's implicit resources are not in the CIB, and a node's type cannot be changed.
   if ("refused" in findResource(cib, one.resource)) return [];

@@ -5,7 +5,7 @@ import type { Task } from "../order/plan.ts";
 import type { PlanRemark, Reason } from "../result.ts";
 import type { Verdict, Violation } from "../verify/verify.ts";
 
-/** Further violations are only counted. */
+/** The most violations that are reported one by one. Further ones are only counted. */
 const MAX_PROBLEMS = 10;
 
 /** The tasks that could run, but are not in the graph, and what the operator is told of them. */
@@ -14,7 +14,7 @@ interface Omissions {
   readonly dropped: ReadonlyMap<Task, Reason>;
 }
 
-/** `tasks` are in the order of their actions, whose ids count from 1. */
+/** Turns the verdict into problems and reasons. `tasks` are in the order of their actions, whose ids count from 1. */
 export function reportViolations({ violations, dropped }: Verdict, tasks: Iterable<Task>): Omissions {
   if (violations.length === 0) return { problems: [], dropped: new Map() };
 

@@ -1,5 +1,5 @@
-// The rest of each live migration that the plan would break off with a stop on its target. The controller runs it
-// first, and then plans again.
+// Completions: the remaining actions of a half-finished live migration, which the plan would otherwise break off with a
+// stop on its target. The controller runs them first, and then plans again.
 //
 // These actions follow from the history, so a new coordinator finds them too. They are not verified, because they must
 // run even on a target that is banned by now: the resource is there already.

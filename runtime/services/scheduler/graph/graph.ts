@@ -50,8 +50,8 @@ export function graphOf(
 }
 
 /**
- * What has happened is announced even if the transition is aborted: the post-notifications, and the barriers between
- * them and their steps.
+ * The tasks that run even if the transition is aborted, because what has happened must be announced: the
+ * post-notifications, and the barriers between them and their steps.
  */
 function owedAfterAbort({ tasks, inputs }: Plan): ReadonlySet<Task> {
   const owed = new Set<Task>(tasks.filter((task) => task.kind === "notify" && task.phase === "post"));
@@ -62,7 +62,7 @@ function owedAfterAbort({ tasks, inputs }: Plan): ReadonlySet<Task> {
   return owed;
 }
 
-/** Below INFINITY, which means "owed" to the controller. */
+/** The resource's priority. It stays below INFINITY, by which the controller knows the tasks of `owedAfterAbort`. */
 function priorityOf(task: Task): number {
   return "instance" in task ? Math.min(Math.max(task.instance.primitive.settings.priority, 0), INFINITY - 1) : 0;
 }

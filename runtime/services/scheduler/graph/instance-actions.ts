@@ -21,6 +21,7 @@ import { notifyLists } from "./notify-lists.ts";
 /** An action without what differs from node to node. */
 type Content = Omit<GraphAction, "id" | "node" | "nodeId" | "routerNode">;
 
+/** The operations that receive the notify_* lists. */
 const ANNOUNCED: ReadonlySet<string> = new Set(["demote", "stop", "start", "promote", "notify"]);
 
 export class InstanceActions {
@@ -28,7 +29,7 @@ export class InstanceActions {
   readonly #placement: Placement;
   readonly #listsOf: (service: Service) => Values;
   readonly #metaNames = new Map<string, string>();
-  /** By instance index. An instance's probes on other nodes are usually the same. */
+  /** The content of each instance's last probe, by instance index. Its probes on other nodes can usually share it. */
   readonly #lastProbes: (Content | undefined)[];
 
   constructor(cluster: Cluster, placement: Placement, steps: Steps) {
@@ -127,7 +128,7 @@ export class InstanceActions {
     return attributes;
   }
 
-  /** A key that is rebuilt each time is slow to store under. */
+  /** The name with the prefix CRM_meta_. It is cached, because a newly built string is slow as a property key. */
   #metaName(name: string): string {
     const key = this.#metaNames.get(name) ?? metaName(name);
     this.#metaNames.set(name, key);
@@ -142,7 +143,10 @@ export class InstanceActions {
   }
 }
 
-/** A task goes over the new connection if it waits for that, and else over the present one. */
+/**
+ * The member that passes a task on to a remote or guest node: that of the new connection if the task waits for it, or
+ * else that of the present one.
+ */
 function routerOf(connection: Instance, inputs: readonly Edge[]): Node | undefined {
   for (const { first } of inputs)
     if (first.kind === "role" && first.operation === "start" && first.instance === connection) return first.node;

@@ -53,8 +53,8 @@ export function keyUnder(id: string, task: InstanceTask): string {
 }
 
 /**
- * The number of an anonymous copy changes from plan to plan, so it goes by the id of its history, or by that of its
- * primitive.
+ * The id by which the node's executor knows the instance. The number of an anonymous copy changes from plan to plan, so
+ * such a copy goes by the id of its history, or by that of its primitive when it starts anew.
  */
 export function executorId(task: InstanceTask): string {
   const { instance, node } = task;

@@ -42,7 +42,7 @@ export function maintenanceAction(chore: Extract<Chore, { kind: "record-maintena
   return { id, kind: "pseudo", ...keyOf(chore), attributes: {}, maintenance };
 }
 
-/** The node records them when it is unfenced, so that a later change of a device is noticed. */
+/** The digests of the unfencing devices. A node records them when it is unfenced, so that a later change is noticed. */
 function deviceDigests({ definitions, instances }: Cluster, node: Node): Readonly<Record<string, string>> {
   if (!definitions.usesUnfencing) return {};
 

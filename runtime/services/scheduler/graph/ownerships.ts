@@ -1,4 +1,5 @@
-// The terms by which the coordinator decides, between plans, who keeps a remote node and when it is lost.
+// What a plan tells the coordinator about each remote or guest node: which members may own it, and after how long it
+// counts as lost. The coordinator decides by these between plans.
 
 import { DEFAULT_DETECTION_MS } from "../../remote/messages.ts";
 import type { OwnershipTerms } from "../../transition.ts";

@@ -6,7 +6,7 @@ import { addRow, type Home, type Inventory } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Node } from "./state.ts";
 
-/** The rows of an anonymous clone that have been given to nodes. */
+/** The rows of an anonymous clone that already hold an active copy, and the nodes of those copies. */
 interface TakenRows {
   readonly byNode: Map<Node, RowDraft[]>;
   readonly taken: Set<RowDraft>;
@@ -17,7 +17,10 @@ export interface Binder {
   readonly takenRows: Map<ServiceDraft, TakenRows>;
 }
 
-/** An anonymous copy gets the first row that is active nowhere as yet. `disposable` facts get a surplus row. */
+/**
+ * The instance that a fact belongs to. An anonymous copy gets the first row that is not active anywhere yet. A
+ * `disposable` fact gets a surplus row (one beyond clone-max), which leaves the regular rows free for other nodes.
+ */
 export function bind(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): InstanceDraft | undefined {
   const { service, primitive } = home;
   const { instances } = binder.inventory;
@@ -29,7 +32,7 @@ export function bind(binder: Binder, home: Home, fact: FactDraft, disposable: bo
   return row.instances.find((instance) => instance.primitive === primitive);
 }
 
-/** A bundle's content on one of its guest nodes. */
+/** The row of the replica whose guest node this is. Undefined unless the service is a bundle. */
 function replicaRow({ definition, rows }: ServiceDraft, node: Node): RowDraft | undefined {
   if (definition.kind !== "bundle") return undefined;
   return rows.find((row) => row.instances.some(({ primitive }) => primitive.connectsTo === node.name));
@@ -40,7 +43,7 @@ function numberedRow(inventory: Inventory, { service }: Home, historyId: string)
   return known ?? addRow(inventory, service, Number(historyId.slice(historyId.lastIndexOf(":") + 1)));
 }
 
-/** The members of a cloned group on one node share a row. */
+/** The row for a copy of an anonymous clone. The members of a cloned group on one node share a row. */
 function anonymousRow(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): RowDraft {
   const { service, primitive } = home;
   const rows = binder.takenRows.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
@@ -54,6 +57,7 @@ function anonymousRow(binder: Binder, home: Home, fact: FactDraft, disposable: b
   const shared = onNode.find(isVacant);
   if (shared !== undefined) return shared;
 
+  // A bundle's content outside its replicas, and a second copy on one node, exist only to be stopped.
   const needsSurplus = disposable || service.definition.kind === "bundle" || onNode.length > 0;
   const row =
     service.rows.find((row) => !rows.taken.has(row) && (row.surplus || !needsSurplus)) ??

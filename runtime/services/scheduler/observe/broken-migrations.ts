@@ -1,5 +1,8 @@
-// Decides what follows a live migration that has failed, or has lost its source: its ends are probed, and a single
-// healthy copy stays where it is. Without the coordinator's marks, migrations.ts assumes the worst instead.
+// Decides what follows a live migration that has failed, or has lost its source: its two ends (the source and the
+// target) are probed, and a single healthy copy stays where it is.
+//
+// This relies on the marks FAILED_MIGRATION and AWAITS_MIGRATION, which the coordinator adds to the histories. Without
+// them, migrations.ts assumes that the resource may be active on both nodes.
 
 import { NONE } from "../../../kernel/objects.ts";
 import {
@@ -16,6 +19,7 @@ import { type FactDraft, failureOf, type InstanceDraft, isActive, type Observati
 import { factOn } from "./queries.ts";
 import type { Fact, Instance, Node, Observation } from "./state.ts";
 
+/** Whether a migration has failed on this node, which is online and has not been probed since. */
 export function awaitsProbe({ node, history }: Fact): boolean {
   return history?.attributes[FAILED_MIGRATION] !== undefined && node.presence === "online";
 }
@@ -36,8 +40,8 @@ export function doubtfulEnds({ nodes, distrusted }: Observation, instance: Insta
 }
 
 /**
- * A copy that has stayed behind does not try the same target again until its stop or a cleanup, nor any other while a
- * partial copy is left.
+ * Whether an earlier migration that did not arrive forbids one to `target`. The instance does not try the same target
+ * again until its stop or a cleanup. It tries no other target either while a partial copy is left on the first.
  */
 export function mustNotMigrate({ active: [fact, second], migrations }: Instance, target: Node): boolean {
   if (fact === undefined || second !== undefined || !(awaitsProbe(fact) || wasProbedLast(fact))) return false;
@@ -49,7 +53,7 @@ export function mustNotMigrate({ active: [fact, second], migrations }: Instance,
   );
 }
 
-/** Corrects the findings of migrations.ts. */
+/** Corrects the pessimistic conclusions of migrations.ts with the results of the probes. */
 export function observeBrokenMigration(draft: ObservationDraft, instance: InstanceDraft): void {
   const facts = instance.facts.filter(({ node }) => node.presence === "online" && !draft.distrusted.has(node));
 
@@ -71,6 +75,9 @@ export function observeBrokenMigration(draft: ObservationDraft, instance: Instan
   }
 }
 
+/**
+ * Decides the recovery once each end is probed or awaits its probe. `fact` is the end that has reported the failure.
+ */
 function judgeEnds(
   draft: ObservationDraft,
   instance: InstanceDraft,
@@ -107,7 +114,7 @@ function wasProbedLast(fact: Fact): boolean {
   return oneShots(fact).slice(-1).some(isProbe);
 }
 
-/** Undefined if anything but probes has followed it. */
+/** The entry of the last migration on the node. Undefined if anything but probes has followed it. */
 function lastMigration(fact: Fact): Entry | undefined {
   const last = oneShots(fact).findLast((entry) => !isProbe(entry));
   return last && isMigration(last.operation) ? last : undefined;

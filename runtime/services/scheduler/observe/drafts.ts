@@ -1,4 +1,4 @@
-// The observation while it is being assembled. Only this stage sees its parts as writable.
+// The observation while it is being assembled: writable forms of the types in state.ts. Only this stage sees them.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Entry } from "../../../model/history/entries.ts";
@@ -37,6 +37,7 @@ export interface History {
   readonly entries: readonly Entry[];
 }
 
+/** What the readers of nodes and histories collect for the `Observation`. */
 export interface ObservationDraft {
   readonly definitions: Definitions;
   readonly distrusted: Map<Node, Distrust>;
@@ -44,11 +45,12 @@ export interface ObservationDraft {
   recheckAtEpochSeconds: number | undefined;
 }
 
-/** The first reason stands. */
+/** Marks the node as one that has to be fenced. If it is marked already, it keeps the first reason. */
 export function distrust(draft: ObservationDraft, node: Node, reason: Distrust): void {
   if (!draft.distrusted.has(node)) draft.distrusted.set(node, reason);
 }
 
+/** Asks for a new plan at this time, unless that has passed or an earlier one is asked for. */
 export function recheckAt(draft: ObservationDraft, epochSeconds: number): void {
   if (epochSeconds <= draft.definitions.nowEpochSeconds) return;
   draft.recheckAtEpochSeconds = Math.min(epochSeconds, draft.recheckAtEpochSeconds ?? epochSeconds);

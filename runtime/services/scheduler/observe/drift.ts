@@ -13,9 +13,9 @@ import type { Fact, Monitor } from "./state.ts";
 export interface Drift {
   readonly changed: Fact["changed"];
   readonly monitors: readonly Monitor[];
-  /** An operation was defined otherwise when it ran, so the fail count is that of another configuration. */
+  /** The definition of an operation has changed since it ran, so the fail count is that of another configuration. */
   readonly outdatesCount: boolean;
-  /** So was the start or monitor that last had an unexpected result. */
+  /** The definition of the start or monitor that failed last has changed since then. */
   readonly outdatesFailure: boolean;
 }
 
@@ -30,8 +30,8 @@ export function hasOtherAgent({ agent }: Primitive, { attributes }: Element): bo
 }
 
 /**
- * `expired` are the failures that no longer count. A monitor whose own entry is one, or that has no result yet, is
- * begun again.
+ * Compares one history with the primitive's definition. `expired` are the failures that no longer count. A monitor
+ * counts as changed, and so is rescheduled, also if its own entry is such a failure or has no result yet.
  */
 export function driftOf(
   definitions: Definitions,
@@ -40,7 +40,8 @@ export function driftOf(
   expired: readonly Entry[],
 ): Drift {
   const { node, entries } = history;
-  // Most histories are no more than this.
+
+  // Most histories hold only a probe that found nothing.
   if (entries.every((entry) => foundNothing(entry) && !isFailureCopy(entry))) return NO_DRIFT;
 
   const changeIn = (entry: Entry) => changeOf(definitions, primitive, node, entry.element);
@@ -50,7 +51,8 @@ export function driftOf(
 
   const current = currentEntries(entries);
   const lapsed = expired.filter((failure) => current.includes(failure) && !isFailureCopy(failure));
-  // A change of role ends them too.
+
+  // A promotion or demotion also ends the recurring operations that began before it.
   const lastRoleChange = current.findLastIndex(({ operation }) => operation === "promote" || operation === "demote");
 
   for (const entry of current) {
@@ -83,7 +85,9 @@ function foundNothing(entry: Entry): boolean {
   return isProbe(entry) && (entry.status === STATUS.pending || plainResult(entry) === OCF.notRunning);
 }
 
-/** A start or a stop ends the recurring operations, and makes the earlier digests meaningless. */
+/**
+ * The entries from the last start or stop on. That ended the recurring operations, and outdated the earlier digests.
+ */
 function currentEntries(entries: readonly Entry[]): readonly Entry[] {
   const last = entries.findLastIndex(
     ({ operation, status }) =>

@@ -15,7 +15,9 @@ export interface Expiry {
   readonly hasExpired: (failure: Entry) => boolean;
 }
 
-/** `remote` is the node that the primitive connects to, if any. */
+/**
+ * Which failures of a primitive on one node have expired. `remote` is the node that the primitive connects to, if any.
+ */
 export function expiryOf(
   draft: ObservationDraft,
   primitive: Primitive,

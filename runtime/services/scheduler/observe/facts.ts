@@ -1,4 +1,5 @@
-// Turns a resource's history on one node into a fact, under the resource's failure policy.
+// Turns a resource's history on one node into a fact: its role there, its failures, and the recovery that on-fail asks
+// for. model/history/ replays the entries.
 
 import { NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -27,7 +28,7 @@ export interface Reading {
   readonly replay: Readonly<Replay>;
 }
 
-/** `nodes` are by name. */
+/** Reads one history. `nodes` are all nodes, by name. */
 export function readFact(
   draft: ObservationDraft,
   home: Home,
@@ -52,11 +53,14 @@ export function readFact(
   });
   const { pending } = state;
   const spared = state.failed && sparedAt(draft, primitive, node, state.failed.entry);
-  // What was only probed blocks itself and its dependents, but neither its prerequisites nor a shutdown.
+
+  // A resource that was only probed counts as stopped. Its failure blocks it and its dependents, but neither its
+  // prerequisites nor a shutdown.
   const role = spared === "probe" ? "Stopped" : state.role;
   const uncallable = state.failed === undefined && isUncallable(state.degraded?.element.attributes["exit-reason"]);
-  // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it
-  // was.
+
+  // The fence of a lost node recovers from all that has failed there, so those failures are moot. Without fencing, a
+  // remote node comes back as it was, and its failures still count.
   const isGone = node.presence === "offline" && (node.kind !== "remote" || definitions.properties.fencingEnabled);
   const isMoot = state.failed !== undefined && ((isGone && spared !== "probe") || draft.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;
@@ -75,7 +79,8 @@ export function readFact(
     node,
     role,
     historyId: history.id,
-    // A correction of its parameters may let the probe tell.
+
+    // A probe that could not tell is repeated when the parameters change, since that may have been the correction.
     known: state.known && !(isAssumed && !active && drift.changed !== undefined),
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     spared: isMoot ? undefined : spared,
@@ -102,6 +107,7 @@ export function readFact(
   return { home, history, fact, replay: isMoot ? { ...state, failed } : state };
 }
 
+/** Why the fail count is to be cleared, if it is. */
 function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, drift: Drift): Fact["forgiven"] {
   if (due) return "expired";
   if (orphan) return failCount > 0 && !node.leaving ? "removed" : undefined;
@@ -110,6 +116,7 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 
+/** Defined if the resource has never run as configured, so that this failure only blocks it and no node is fenced. */
 function sparedAt(
   draft: ObservationDraft,
   primitive: Primitive,
@@ -124,6 +131,7 @@ function sparedAt(
   return sparedProgress(definitions.cib, { entry, resource: baseId(primitive.id), hasLeft, onFail });
 }
 
+/** Whether the fence that a failure on an online member calls for may wait, or is waiting. See `Fact.fence`. */
 function fenceFor(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Fact["fence"] {
   if (node.kind !== "member" || node.presence !== "online") return undefined;
   if (awaitsRestartFence(failure, node.state)) return "waits";
@@ -133,20 +141,22 @@ function fenceFor(definitions: Definitions, primitive: Primitive, node: Node, fa
   return fenceObstacleIn(node.state) === undefined ? "may-wait" : "waits";
 }
 
+/** The recovery that a failure calls for: its on-fail policy, with exceptions for connections, guests and bundles. */
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
   const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
-  // Neither a fence nor a restart of a machine would bring the key.
+  // The cluster lacks the node's key. Neither a fence nor a restart of a machine would bring it.
   if (primitive.connectsTo !== undefined && lacksKey([failure])) return "restart";
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
   if (isRemote && !meta.has("on-fail")) return "restart";
   // The fence of a guest is the restart of its machine or container.
   if (node.kind === "guest" && sameText(meta.get("on-fail"), "restart-container")) return "fence";
-  // A bundle's node knows no standby, so the failure would outlast each restart.
+  // Standby has no effect on a bundle's node, so the failure would outlast each restart.
   if (onFail === "standby" && !primitive.implicit && primitive.ancestors[0]?.name === "bundle") return "restart";
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 
+/** The failure that bans the resource from this node, or from all nodes. */
 function exclusionOf(
   { excludes, failed }: Readonly<Replay>,
   anonymous: boolean,

@@ -1,4 +1,5 @@
-// Applies the rule of model/cib/guest-holds.ts to the observed instances.
+// A virtual machine or container must keep running while its guest node runs services that the cluster must not stop.
+// model/cib/guest-holds.ts has that rule, and this file applies it to the observed instances.
 
 import { memoize } from "../../../kernel/objects.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";

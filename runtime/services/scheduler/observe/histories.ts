@@ -33,6 +33,7 @@ export interface Reader extends Binder {
   readonly links: ReadonlyMap<NodeDraft, LinkDraft>;
 }
 
+/** Adds the facts on these nodes to their instances. Then it judges what only several nodes' histories can tell. */
 export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void {
   const migrated: [InstanceDraft, Reading][] = [];
   const connections = new Set<InstanceDraft>();
@@ -48,6 +49,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
   }
+
   for (const [instance, node] of leftBehind) judgeAbsentNode(reader, instance, node);
 
   const peerOf = (name: string | undefined, historyId: string): Peer | undefined => {
@@ -80,7 +82,10 @@ function hasFactOn({ inventory }: Reader, home: Home, id: string, node: NodeDraf
   return copies.some((copy) => copy?.primitive === home.primitive && copy.facts.some((fact) => fact.node === node));
 }
 
-/** By id. Of two histories with one id, the first counts. Between two plans, most node states do not change. */
+/**
+ * The histories in a node_state, by id. Of two with one id, the first counts. Cached, because most node states do not
+ * change between two plans.
+ */
 const historiesIn = memoize((state: Element) => {
   const byId = new Map<string, Readonly<{ id: string; element: Element; entries: readonly Entry[] }>>();
   for (const element of historiesOf(state)) {
@@ -112,13 +117,14 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   return readings;
 }
 
+/** Adds a fact to its instance, and applies on-fail=standby or on-fail=fence to its node. */
 function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   const { draft } = reader;
   const { home, fact } = reading;
   const { node } = fact;
 
-  // A copy that need not wait for the fence must not hold a row back on a lost node, unless every node has a row
-  // anyway.
+  // A copy on a lost node that does not require fencing can be replaced at once. It must not occupy a regular row,
+  // unless the clone has a row for every node anyway.
   const isLost = node.presence === "offline" && isActive(fact);
   const isDisposable = isLost && !requiresFencing(home) && home.service.pool?.size !== reader.nodes.size;
   const instance = bind(reader, home, fact, isDisposable);
@@ -140,7 +146,10 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   return instance;
 }
 
-/** An anonymous clone may have several histories on a node. The active or unnumbered one counts, and any exclusion. */
+/**
+ * An anonymous clone may have several histories on a node, but an instance has one fact there. The active history
+ * prevails, and then the one without a number. The fact keeps an exclusion from either.
+ */
 function addFact(instance: InstanceDraft, fact: FactDraft): void {
   const { facts } = instance;
   const rival = factOn(instance, fact.node);
@@ -161,7 +170,7 @@ function judgeAbsentNode({ draft, links, inventory }: Reader, instance: Instance
   const isInMaintenance = instance.facts.some((fact) => isActive(fact) && fact.node.maintenance);
   if (!fencingEnabled || isLeftAlone || isInMaintenance) return;
 
-  // A connection that was left with its machine shares the hold.
+  // A machine that had to keep running for its guest (guest-holds.ts) causes no fence, nor does the guest's connection.
   const host = inventory.instances.get(instance.primitive.hostedBy ?? "");
   const held = instance.primitive.connectsTo === undefined ? instance : (host ?? instance);
   if (node.kind === "member" && guestHoldOn(draft.definitions, held, node) !== undefined) return;

@@ -13,7 +13,7 @@ import {
 import { copiesOf, isAnonymous, isUnreadable, requiresFencing } from "./queries.ts";
 import type { Fact, Instance } from "./state.ts";
 
-/** Returns all instances in their final order. */
+/** Fills in `index`, `active`, `multiplyActive` and `frozen`, and returns all instances in their final order. */
 export function completeInstances(
   draft: ObservationDraft,
   services: readonly ServiceDraft[],
@@ -47,7 +47,7 @@ function isReachable({ distrusted }: ObservationDraft, { node }: Fact): boolean 
   return node.presence === "online" && !distrusted.has(node);
 }
 
-/** Those on reachable nodes come first. */
+/** The facts of the nodes on which the instance may be active. Those on reachable nodes come first. */
 function activeFacts(draft: ObservationDraft, { facts }: InstanceDraft): Fact[] {
   const active = facts.filter(isActive);
   if (active.length > 1) active.sort((a, b) => Number(isReachable(draft, b)) - Number(isReachable(draft, a)));
@@ -59,6 +59,8 @@ function isMultiplyActive(draft: ObservationDraft, instance: Instance): boolean 
   if (active.length < 2) return false;
 
   const counted = requiresFencing(instance) ? active : active.filter((fact) => isReachable(draft, fact));
+
+  // Halfway through a live migration, the instance is expected on two nodes.
   return counted.length > (migrations.some(({ kind }) => kind === "half-done") ? 2 : 1);
 }
 
@@ -69,7 +71,9 @@ function frozenBy(
   const { settings } = primitive;
   if (settings.maintenance) return "maintenance";
   if (!ignoresMaintenance && active.some(({ node }) => node.maintenance)) return "node-maintenance";
-  // The copies of a clone share such a fact, whichever holds it.
+
+  // An unreadable state on one node concerns all copies of an anonymous clone, not the one that happens to hold the
+  // fact. `completeInstances` freezes those that are stopped.
   const isShared = ({ spared }: Fact) => spared === "probe" && isAnonymous({ service, primitive });
   if (facts.some((fact) => fact.failed?.recovery === "block" && !isShared(fact))) return "failed";
   if (!settings.managed || (service.orphan && !definitions.properties.stopRemoved)) return "unmanaged";

@@ -38,8 +38,8 @@ export function unlistedGuests({ cib, resources }: Definitions): ReadonlySet<str
 }
 
 /**
- * By default a clone has a copy for each of `nodeCount` nodes, and for the `unlisted` guests of the bundles that are
- * configured before it.
+ * Creates the services, rows and instances of the configured resources. By default a clone has a copy for each of
+ * `nodeCount` nodes, and for the `unlisted` guests of the bundles that are configured before it.
  */
 export function takeInventory(
   resources: readonly Definition[],
@@ -87,7 +87,7 @@ function sizeOf(definition: Definition, nodeCount: number): number {
   return forcedAnonymous ? Math.min(size, nodeCount) : size;
 }
 
-/** `number` is the N of `:N`. */
+/** Adds a row with its instances. `number` is the N in the ids of a clone's instances, such as `db:N`. */
 export function addRow(inventory: Inventory, service: ServiceDraft, number: number): RowDraft {
   const { definition, pool } = service;
   const row: RowDraft = { index: service.rows.length, instances: [], surplus: number >= (pool?.size ?? 1) };
@@ -122,8 +122,8 @@ function membersOf(definition: Definition, number: number): readonly Primitive[]
 }
 
 /**
- * The configured primitive, or earlier orphan, that a history belongs to. Only copies bear a number, and unique ones
- * must.
+ * The configured primitive, or the known orphan, that a history belongs to. A numbered id such as `db:1` fits only a
+ * copy in a clone or bundle, and a plain id fits anything but a copy of a unique clone.
  */
 export function homeOf({ homes, orphans }: Inventory, historyId: string): Home | undefined {
   const id = baseId(historyId);

@@ -18,6 +18,9 @@ interface Signs {
 
 type Reason = Exclude<Distrust, { instance: unknown }>["kind"];
 
+/**
+ * Sets the member's presence, and marks it for fencing if need be. test/unit/services/scheduler/observe/ has a table.
+ */
 export function observeMembership(draft: ObservationDraft, node: NodeDraft): void {
   const { fencingEnabled, startupFencing } = draft.definitions.properties;
   if (node.state === undefined) {

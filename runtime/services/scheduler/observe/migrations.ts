@@ -29,6 +29,7 @@ export function hasMigrated({ history }: Reading): boolean {
   return history.entries.some(({ operation }) => isMigration(operation));
 }
 
+/** Corrects the instance's facts by the last migration in one node's history, and notes it if it is unfinished. */
 export function observeMigration(
   draft: ObservationDraft,
   instance: InstanceDraft,
@@ -43,7 +44,7 @@ export function observeMigration(
   const target = peerOf(departure?.element.attributes["migrate_target"], history.id);
   if (departure !== undefined && target !== undefined) observeDeparture(draft, instance, reading, departure, target);
 
-  // What has failed to arrive may not have left.
+  // If migrate_from has failed here, the resource may still be active on the source.
   const arrival = replay.failures.findLast(({ operation }) => operation === "migrate_from");
   const source = peerOf(arrival?.element.attributes["migrate_source"], history.id);
   if (arrival === undefined || source === undefined || source.entries.length === 0) return;
@@ -53,7 +54,9 @@ export function observeMigration(
 
 /** How far a migration has come. A node is settled if its history tells what became of the resource afterwards. */
 interface Progress {
+  /** The result of migrate_to. */
   readonly left: Verdict;
+  /** The result of migrate_from. */
   readonly arrived: Verdict;
   readonly sourceLost: boolean;
   readonly sourceSettled: boolean;
@@ -64,6 +67,7 @@ interface Progress {
   readonly targetRuns: boolean;
 }
 
+/** What the progress of a migration implies for its source and its target. */
 interface MigrationState {
   readonly source?: "stopped" | "failed";
   /** It may be active on the target, unless that is settled. */
@@ -133,8 +137,8 @@ function observeDeparture(
 }
 
 /**
- * The migrate_from that answers a migrate_to. That of an earlier migration was followed by something else before this
- * one began.
+ * The migrate_from that belongs to a migrate_to. An entry belongs to an earlier migration if it precedes the
+ * migrate_to, and a later operation on the target has settled the state.
  */
 function arrivalOf(departure: Entry, source: NodeDraft, { entries }: Peer): Entry | undefined {
   const arrival = entries.findLast(
@@ -163,7 +167,10 @@ function isDecisive(entry: Entry): boolean {
   return isProbe(entry) ? verdictOf(entry, true) !== "failed" : DECISIVE.has(entry.operation);
 }
 
-/** The resource may be active on the node, whatever its history there says. Returns the fact if that is news. */
+/**
+ * Notes that the resource may be active on the node, whatever its history there says. Returns the fact if it has
+ * changed.
+ */
 function suspect(instance: InstanceDraft, node: NodeDraft, historyId: string): FactDraft | undefined {
   if (node.presence !== "online") return undefined;
   const fact = ensureFact(instance, node, historyId);
@@ -174,7 +181,7 @@ function suspect(instance: InstanceDraft, node: NodeDraft, historyId: string): F
   return fact;
 }
 
-/** Other things being equal, the instance is recovered on the node of its first fact. */
+/** Moves the fact to the front. Other things being equal, an instance is recovered on the node of its first fact. */
 function prefer({ facts }: InstanceDraft, fact: FactDraft): void {
   facts.sort((a, b) => Number(b === fact) - Number(a === fact));
 }

@@ -19,7 +19,10 @@ interface Identity {
 
 const KIND_ATTRIBUTE = { member: "cluster", remote: "remote", guest: "container" } as const;
 
-/** In the order of the status section, then those without a node_state. All are offline as yet. */
+/**
+ * All nodes: first in the order of the status section, then those without a node_state. Each starts as offline, until
+ * membership.ts or remotes.ts has read its state.
+ */
 export function listNodes(definitions: Definitions, connections: readonly Primitive[]): NodeDraft[] {
   const identities = identify(definitions, connections);
   const byId = new Map([...identities.values()].map((identity) => [identity.id, identity]));
@@ -48,7 +51,7 @@ export function lastingAttributes(definitions: Definitions, { id, name, kind }: 
   return attributesOf(definitions, { id, name, kind, element }, undefined, false);
 }
 
-/** By name in lower case. */
+/** The configured nodes and those that connections imply, by name in lower case. */
 function identify({ cib }: Definitions, connections: readonly Primitive[]): Map<string, Identity> {
   const identities = new Map<string, Identity>();
   for (const element of configuredNodes(cib)) {

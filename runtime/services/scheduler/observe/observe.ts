@@ -17,7 +17,7 @@ import { problemsOf } from "./problems.ts";
 import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation, Ticket } from "./state.ts";
 
-/** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
+/** Reads the status. `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
   const { cib, resources, primitives, properties } = definitions;
   const draft: ObservationDraft = {
@@ -40,6 +40,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   const reader: Reader = { draft, inventory, nodes: byName, links, takenRows: new Map() };
   readHistories(reader, members);
 
+  // The state of a remote or guest node follows from resources that run on the nodes read before it.
   for (const tier of tiersOf(nodes, resources)) {
     for (const [node, link] of linksOf(inventory, tier)) {
       links.set(node, link);
@@ -53,7 +54,8 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   chargeHosts(inventory);
 
   const quorate = isTrue(cib.attributes["have-quorum"]);
-  // A partition that has never had quorum has started nothing.
+
+  // no-quorum-policy=fence applies only once quorum was lost. A partition that never had it has started nothing.
   if (!quorate && properties.noQuorumPolicy === "fence" && isTrue(cib.attributes["no-quorum-panic"])) {
     for (const node of nodes) if (node.presence !== "offline") distrust(draft, node, { kind: "no-quorum" });
   }
@@ -83,7 +85,10 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   return observation;
 }
 
-/** Connections run on members, a guest's host may run on a remote node, and a bundle's container on either of these. */
+/**
+ * The nodes that are not members, in the order in which they can be read: remote nodes, the guests of virtual machines,
+ * and the guests of bundles. Each tier depends only on resources that run on members or in earlier tiers.
+ */
 function tiersOf(nodes: readonly NodeDraft[], resources: readonly Definition[]): NodeDraft[][] {
   if (nodes.every(({ kind }) => kind === "member")) return [];
 

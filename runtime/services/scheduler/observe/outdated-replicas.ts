@@ -5,14 +5,17 @@ import type { RowDraft, ServiceDraft } from "./drafts.ts";
 import { containerOf } from "./queries.ts";
 import type { Fact, Row } from "./state.ts";
 
-/** Its container must be recreated, and can wait. With another address or port, no member could reach it meanwhile. */
+/**
+ * Whether the replica's container must be recreated, and can wait for its turn. It cannot wait if the connection has
+ * changed too: with another address or port, no member could reach it meanwhile.
+ */
 export function isOutdated(row: Row): boolean {
   const changed = row.instances.filter(({ active }) => active.some(isDeferrable));
   const parts = changed.map(({ primitive }) => primitive.implicit);
   return parts.includes("container") && !parts.includes("connection");
 }
 
-/** `kept` are the ids of the containers that wait. */
+/** Hides the changes of the replicas that wait for their turn. `kept` are the ids of their containers. */
 export function observeReplicas(services: readonly ServiceDraft[], kept: ReadonlySet<string> | undefined): void {
   const bundles = services.filter(({ definition }) => definition.kind === "bundle");
   for (const row of bundles.flatMap(({ rows }) => rows).filter(isOutdated)) {
@@ -21,7 +24,7 @@ export function observeReplicas(services: readonly ServiceDraft[], kept: Readonl
   }
 }
 
-/** Also those of the resource inside: its new parameters may need the new image. */
+/** Also hides the changes of the resource inside, because its new parameters may need the new image. */
 function hideChanges({ instances }: RowDraft): void {
   for (const fact of instances.flatMap(({ facts }) => facts).filter(isDeferrable)) fact.changed = undefined;
 }
@@ -34,6 +37,7 @@ function forgiveContent({ instances }: RowDraft): void {
   for (const fact of content?.facts ?? []) if (fact.failCount > 0) fact.forgiven ??= "parameters-changed";
 }
 
+/** Whether parameters have changed. A changed agent and a requested restart do not wait for a rollout. */
 function isDeferrable({ changed, agentChanged, history }: Fact): boolean {
   if (changed === undefined || agentChanged === true) return false;
   return !history?.children.some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED);

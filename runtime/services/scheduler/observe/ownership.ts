@@ -1,6 +1,8 @@
-// Where a connection is, by the member that owns its session. The histories alone mislead after an interrupted
-// migration or the return of a former owner: they show a failure or a second copy, although the daemon obeys only one
-// member, and the node would be fenced or its services restarted.
+// Decides where the connection to a remote or guest node is active: on its owner, the one member that the node's daemon
+// obeys.
+//
+// After an interrupted migration or the return of a former owner, the histories alone show a failure or a second copy.
+// Going by them would fence the node, or restart its services.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
 import {
@@ -15,7 +17,10 @@ import {
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
 const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);
 
-/** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
+/**
+ * Corrects a connection's facts, given the `member` that owns its session. It replaces migrations.ts for connections.
+ * What another member has left of the connection only needs a stop.
+ */
 export function observeOwnership(
   draft: ObservationDraft,
   connection: InstanceDraft,
@@ -46,7 +51,7 @@ function observeArrival(connection: InstanceDraft, member: NodeDraft): void {
   if (source !== undefined) ensureFact(connection, member, source.historyId).role = "Started";
 }
 
-/** It has left the member, or has failed to arrive there. */
+/** Whether the connection has migrated away from this member, or has failed to arrive there. */
 export function isGivenUp(fact: FactDraft): boolean {
   const last = lastChange(fact);
   return last?.operation === "migrate_to" || (last?.operation === "migrate_from" && last.result !== 0);

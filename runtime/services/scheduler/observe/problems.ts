@@ -24,7 +24,7 @@ function hasSingleOwner(instance: Instance, links: Observation["links"]): boolea
   return [...links].some(([node, { connection }]) => connection === instance && node.state !== undefined);
 }
 
-/** A mistyped resource fails on every node, without running on any. */
+/** Whether the resource really runs on the node. A mistyped resource fails on every node, without running on any. */
 function isSeen({ failed }: Fact): boolean {
   return failed === undefined;
 }

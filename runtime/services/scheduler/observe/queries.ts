@@ -72,11 +72,15 @@ export function hasFailed({ facts }: Instance): boolean {
   return facts.some(({ failed }) => failed !== undefined);
 }
 
-/** Its probe and its stop have failed on a node that is not fenced for it, so it may run there in any role. */
+/**
+ * Whether the instance may run, in any role, on a node where both its probe and its stop have failed, and that is not
+ * fenced for it.
+ */
 export function isUnreadable({ facts }: Instance): boolean {
   return facts.some(({ spared }) => spared === "probe");
 }
 
+/** Fence devices and connections cannot run on a remote or guest node. */
 export function needsMember({ primitive }: Instance): boolean {
   return primitive.isFenceDevice || primitive.connectsTo !== undefined;
 }
@@ -99,7 +103,7 @@ export function requiresFencing({ primitive: { settings } }: Pick<Instance, "pri
   return settings.requires === "fencing" || settings.requires === "unfencing";
 }
 
-/** The instances that share its history: all copies in an anonymous clone or bundle, or else itself. */
+/** The instances that share this one's history: all copies in an anonymous clone or bundle, or else itself alone. */
 export function copiesOf(instance: Instance): readonly Instance[] {
   const { service, primitive } = instance;
   if (!isAnonymous(instance)) return [instance];
@@ -122,14 +126,17 @@ export function isFenceable(observation: Observation, { presence }: Node): boole
   return observation.canFence && (!lacksQuorum(observation) || presence !== "offline");
 }
 
-/** A member that is to be fenced, but works until then. So do its guests, in which resources can still be stopped. */
+/**
+ * Whether the node is a member that is to be fenced, but works until then. Its guests work too, so their resources can
+ * still be stopped.
+ */
 export function stillResponds(distrusted: ReadonlyMap<Node, Distrust>, node: Node): boolean {
   const reason = distrusted.get(node)?.kind;
   const isSentenced = reason === "failed-operation" || reason === "ticket-lost" || reason === "requested";
   return isSentenced && node.kind === "member" && node.presence === "online";
 }
 
-/** Whether or not that has any effect. */
+/** Whether the node has the attribute standby, even if that has no effect on it. */
 export function hasStandbyAttribute({ state, attributes }: Node): boolean {
   return state !== undefined && isTrue(attributes.get("standby"));
 }
@@ -150,11 +157,15 @@ const undeterminedIn = memoize((service: Service) => {
   return new Set(undetermined.map(({ primitive }) => primitive));
 });
 
+/** Whether the probe on this node could not tell if the resource runs. */
 export function isUnknown({ isAssumed, role }: Fact): boolean {
   return isAssumed === true && role === "Stopped";
 }
 
-/** Why an active instance that is stopped now would not come back: no monitor could confirm it, or its start is held. */
+/**
+ * Why an active instance could not be brought back if it were stopped now: its agent cannot be called, or a monitor
+ * cannot tell its state, here or on another node. Undefined if nothing is in the way.
+ */
 export function blindnessOf({ service, primitive }: Instance, fact: Fact | undefined): Blindness | undefined {
   if (fact?.uncallable) return "uncallable";
   if (fact === undefined || fact.role === "Stopped") return undefined;

@@ -16,6 +16,7 @@ import { hasFailed, isActiveOn, stillResponds } from "./queries.ts";
 import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 
+/** The writable form of `Link` in state.ts, which describes the members. */
 export interface LinkDraft {
   readonly connection: InstanceDraft;
   readonly host: InstanceDraft | undefined;
@@ -55,21 +56,24 @@ export function linksOf({ instances }: Inventory, tier: readonly NodeDraft[]): M
   return links;
 }
 
-/** Its connection and its host are active, though they may have failed. A guest that only lacks an owner counts too. */
+/**
+ * Whether the connection and the host are active, even if they have failed. A guest that only lacks an owner counts
+ * too.
+ */
 export function isConnected(link: LinkDraft | undefined): boolean {
   if (link === undefined) return false;
   if (link.isOwnerless === true) return true;
   return link.connection.facts.some(isActive) && link.host?.facts.some(isActive) !== false;
 }
 
-/** The facts of the connection and the host must be complete. */
+/** Derives the state of a remote or guest node. The facts of its connection and its host must be complete. */
 export function observeLink(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
   const { connection, host } = link;
   const { settings } = connection.primitive;
   observeReach(draft, node, link);
 
-  // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such
-  // prospect.
+  // A remote node that was disconnected with its services running counts as in maintenance, because only a fence could
+  // stop them before it is connected again. A daemon that has shut down is not expected back, so this does not apply.
   node.maintenance ||= host === undefined && !node.leaving && isTrue(node.state?.attributes[LEFT_RUNNING]);
   node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
   node.maintenance ||= !settings.managed || (!connection.ignoresMaintenance && isInMaintenance(host ?? connection));
@@ -92,7 +96,7 @@ function isInMaintenance({ facts }: InstanceDraft): boolean {
   return facts.some((fact) => isActive(fact) && fact.node.maintenance);
 }
 
-/** What the coordinator has found out about the node, and whether another member can take it over. */
+/** Reads what the coordinator has recorded about reaching the node, and whether another member can take it over. */
 function observeReach(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
   const { cib, options } = draft.definitions;
   const { connection, host } = link;
@@ -115,8 +119,8 @@ function observeReach(draft: ObservationDraft, node: NodeDraft, link: LinkDraft)
 }
 
 /**
- * The unmanaged services of a guest are not stopped, so its machine must not be stopped under them, unless it is to be
- * fenced.
+ * Freezes the machine or container of each guest that runs unmanaged services. The cluster does not stop those, so it
+ * must not stop the machine under them, unless the guest is to be fenced.
  */
 export function freezeHosts(
   { distrusted, definitions }: ObservationDraft,
@@ -145,12 +149,15 @@ export function freezeHosts(
   }
 }
 
-/** It has failed, or is barred from every node. */
+/** Whether the connection has failed, or is banned from every node. */
 export function isBroken(connection: InstanceDraft): boolean {
   return hasFailed(connection) || connection.facts.some(({ excludes }) => excludes?.scope === "cluster");
 }
 
-/** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */
+/**
+ * Marks a remote node for fencing if its connection has broken, which leaves its resources out of reach. A connection
+ * that could not be made has started nothing there, so it causes no fence.
+ */
 function observeRemote(draft: ObservationDraft, node: NodeDraft, { connection, isLost }: LinkDraft): void {
   const { settings, reconnectMs } = connection.primitive;
   if (!settings.managed) return;
@@ -172,6 +179,7 @@ function observeRemote(draft: ObservationDraft, node: NodeDraft, { connection, i
   }
 }
 
+/** Marks a guest for fencing if its host or its connection is down, unless another member can simply take it over. */
 function observeGuest(draft: ObservationDraft, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
   const { connection } = link;
   if (!host.primitive.settings.managed) return;

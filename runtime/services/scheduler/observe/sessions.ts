@@ -11,19 +11,24 @@ import { hasSessionRecord, isUnseen, ownerOf, remoteState } from "../../remote/n
 import { type InstanceDraft, isActive, type NodeDraft, type ObservationDraft } from "./drafts.ts";
 import { isGivenUp, lastChange } from "./ownership.ts";
 
-/** A node for which only an epoch has been issued counts as one without a state. */
+/** The node_state elements, except those of remote nodes that have been issued an epoch but have never been seen. */
 export function seenStates(cib: Element): Element[] {
   return nodeStates(cib).filter((state) => !isUnseen(state));
 }
 
-/** Every connection has one, unless the status is to be shown as it was recorded. */
+/**
+ * Whether the instance is a connection with a session. Every connection has one, recorded or implied. Under
+ * `asRecorded`, only a recorded session counts.
+ */
 export function hasSession({ definitions: { cib, options } }: ObservationDraft, { primitive }: InstanceDraft): boolean {
   return (
     primitive.connectsTo !== undefined && (!options.asRecorded || hasSessionRecord(remoteState(cib, primitive.id)))
   );
 }
 
-/** The member that the node's daemon obeys. One that has restarted since has lost its sessions. */
+/**
+ * The member that the node's daemon obeys. Undefined if that member has restarted since, and so has lost its sessions.
+ */
 export function ownerAmong(
   nodes: readonly NodeDraft[],
   connection: InstanceDraft,
@@ -38,6 +43,7 @@ export function ownerAmong(
   return incarnation === undefined || Number(incarnation) === owner?.incarnation ? member : undefined;
 }
 
+/** The owner that the histories imply: the member that has opened the connection last. */
 function lastConnected({ facts }: InstanceDraft): NodeDraft | undefined {
   const holders = facts.filter((fact) => isActive(fact) && fact.pending !== "start" && !isGivenUp(fact));
   const latestFirst = holders.sort((a, b) => {

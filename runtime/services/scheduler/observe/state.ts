@@ -85,7 +85,7 @@ export interface Exclusion {
   readonly shared: boolean;
 }
 
-/** The agent cannot be called, or its monitor cannot tell. */
+/** Why the cluster cannot see an instance's state: the agent cannot be called, or its monitor cannot tell. */
 export type Blindness = "uncallable" | "unknown-state";
 
 /**
@@ -102,9 +102,15 @@ export interface Fact {
   readonly known: boolean;
   /** The failure that still needs recovery. */
   readonly failed?: { readonly failure: Failure; readonly recovery: Recovery } | undefined;
-  /** That failure is the stop of a resource that has never run, and only blocks it. */
+  /**
+   * Set if `failed` only blocks the resource, and no node is fenced, because the resource has never run as configured.
+   * It says whether the node has only probed the resource, or has also tried to start it.
+   */
   readonly spared?: Progress | undefined;
-  /** That failure calls for the fence of a member that answers. While that waits, it blocks the instance. */
+  /**
+   * Set if `failed` calls for the fence of a member that still answers. may-wait: the coordinator may put that fence
+   * off, for example to keep quorum. waits: it has done so, and the instance is blocked meanwhile.
+   */
   readonly fence?: "may-wait" | "waits" | undefined;
   /** It is taken to run on, but its agent cannot be called. */
   readonly uncallable?: boolean | undefined;
@@ -176,7 +182,7 @@ export interface Instance {
   readonly migrations: readonly Migration[];
   /** It is active on several nodes, not counting an unfinished migration or a lost node that it need not wait for. */
   readonly multiplyActive: boolean;
-  /** A connection, which is managed even on a member in maintenance. */
+  /** Set for a connection that the cluster manages even on a member in maintenance. */
   readonly ignoresMaintenance?: boolean;
   /** Why the cluster must not start, stop or move it. */
   readonly frozen?:
@@ -187,7 +193,7 @@ export interface Instance {
     | "multiple-active"
     | "ticket"
     | undefined;
-  /** It is unmanaged only for the sake of its guest. */
+  /** Set if it is frozen only because its guest runs services that the cluster must not stop (guest-holds.ts). */
   readonly heldFor?: GuestHold;
   /** It is not in the configuration: an orphan, or an instance beyond clone-max. */
   readonly removed: boolean;
@@ -214,13 +220,13 @@ export interface Service {
   readonly pool?: (Pool & { readonly size: number }) | undefined;
 }
 
-/** The resources behind a remote or guest node. */
+/** The resources that provide a remote or guest node. Its "owner" is the member that runs the connection. */
 export interface Link {
   readonly connection: Instance;
   /** For a guest node: its machine or container. */
   readonly host?: Instance | undefined;
   /**
-   * A guest that runs on, but whose connection has been stopped or was on a member that is lost. Another member can
+   * Set for a guest that still runs, but whose connection has been stopped or was on a lost member. Another member can
    * take it over.
    */
   readonly isOwnerless?: boolean;
@@ -230,7 +236,7 @@ export interface Link {
   readonly isLost?: boolean;
   /** The ids of the members that do not reach it. */
   readonly unreachedBy?: readonly number[] | undefined;
-  /** Its owner is in maintenance, or has left in it, and the node is managed all the same. */
+  /** Its owner is in maintenance, or has left while in maintenance. The node is managed all the same. */
   readonly isOwnerInMaintenance?: boolean;
 }
 

@@ -1,5 +1,6 @@
-// Which resources may be the successor of an orphan. A renamed resource is an orphan and a new resource, and nothing in
-// the CIB links the two.
+// Finds the resources that may be the successor of an orphan, which is a resource that has a history but is not
+// configured. A renamed resource appears as an orphan and a new resource, and nothing in the CIB links the two.
+// Starting the new one while the orphan runs would run the service twice.
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { SUCCESSORS } from "../../../model/history/entries.ts";
@@ -11,7 +12,7 @@ export function agentOf({ primitive: { agent } }: Instance): string {
   return `${agent.class}:${agent.provider ?? ""}:${agent.type}`;
 }
 
-/** What runs beside an orphan does not replace it. */
+/** Whether the instance could be a successor. One that already runs beside the orphan is not, nor is a fence device. */
 export function mayReplace(instance: Instance): boolean {
   return !instance.primitive.isFenceDevice && copiesOf(instance).every(({ active }) => active.length === 0);
 }
@@ -23,17 +24,18 @@ export function startedAs({ history }: Fact): string[] {
   return entries.map(({ attributes }) => `${agentClass}:${provider}:${type} ${attributes["op-digest"]}`);
 }
 
-/** The same for the service that an instance would start on the node. */
+/** Identifies, in the form of `startedAs`, the service that an instance would start on the node. */
 export function configuredAs({ definitions }: Observation, instance: Instance, node: Node): string[] {
   return startDigests(definitions, instance.primitive, node).map((digest) => `${agentOf(instance)} ${digest}`);
 }
 
 /**
- * What may replace an orphan that cannot be stopped. That may last, and must not hold up the services that have run
- * beside it.
+ * The likely successors of an orphan that cannot be stopped. That state may last, so this test is narrower than
+ * `mayReplace`: it must not hold up the services that have run beside the orphan.
  */
 export function successorsOf(cluster: Observation, orphan: Instance): Instance[] {
-  // With stop-orphan-resources=false, no new resource would ever start.
+  // With stop-orphan-resources=false, an orphan stays for good. If newly added resources waited for it, none would
+  // start.
   const isTemporary = cluster.definitions.properties.stopRemoved;
   // The ids of the primitives that were added with the orphan's deletion, or later.
   const recordedOn = ({ node }: Fact) => node.state?.attributes[SUCCESSORS]?.split(" ") ?? NONE;
@@ -47,7 +49,7 @@ export function successorsOf(cluster: Observation, orphan: Instance): Instance[]
   });
 }
 
-/** It is configured as that copy of another resource was started. */
+/** Whether the instance has the agent and parameters with which the orphan's `copy` was started. */
 function isRenamed(cluster: Observation, copy: Fact, instance: Instance): boolean {
   const started = startedAs(copy);
   return configuredAs(cluster, instance, copy.node).some((service) => started.includes(service));

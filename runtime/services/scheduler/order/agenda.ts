@@ -1,4 +1,4 @@
-// The steps and chores that can run, indexed for the rules.
+// The steps and chores that can run, indexed by instance and operation for the ordering rules.
 
 import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Chore } from "../chores/chore.ts";

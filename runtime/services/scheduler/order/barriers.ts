@@ -1,4 +1,5 @@
-// The removal of duplicate edges, and of barriers that order nothing or join nothing.
+// Simplifies the ordered plan. It removes duplicate edges, and each barrier (a task that only joins edges) that has at
+// most one input, or that nothing waits for.
 
 import { NONE } from "../../../kernel/objects.ts";
 import type { Edge, Inputs, Plan, Task } from "./plan.ts";
@@ -14,6 +15,7 @@ export function withoutIdleBarriers(plan: Plan): Plan {
     if (direct.length > 0) inputs.set(task, direct);
   });
 
+  // From the last task to the first, drop the barriers that no remaining task waits for.
   const awaited = new Set<Task>();
   const isNeeded = (task: Task) => task.kind !== "barrier" || awaited.has(task);
   for (const task of [...inputs.keys()].reverse()) {
@@ -41,7 +43,10 @@ function waitsFor(edges: readonly Edge[], task: Task): boolean {
   return false;
 }
 
-/** A barrier that joins nothing is replaced by its input. An edge that replaces two keeps the rule that says more. */
+/**
+ * Replaces an edge from a barrier with one input by an edge from that input. Of the two rules, it keeps the one that
+ * says more, which is not "phase".
+ */
 function bypass(edge: Edge, barrierInputs: readonly Edge[]): Edge | undefined {
   if (barrierInputs.length > 1) return edge;
   const input = barrierInputs[0];

@@ -17,6 +17,7 @@ export function orderConnections(context: Context): void {
     if (link !== undefined) orderBehind(context, task, link);
   }
 
+  // An instance that moves to a remote or guest node leaves its old node only when the connection has started.
   for (const { operation, instance, node } of agenda.roleSteps) {
     const link = operation === "start" ? links.get(node) : undefined;
     if (link === undefined) continue;
@@ -29,7 +30,7 @@ export function orderConnections(context: Context): void {
   }
 
   for (const { connection, host } of links.values()) {
-    // Otherwise the clearing could erase a failure of the new connection.
+    // Failures are cleared before the start. Otherwise the clearing could erase a failure of the new connection.
     const clearings = agenda.choresOf(connection, "clear-failures");
     draft.link(clearings, agenda.stepsOf(connection, "start"), "connection-for-chore");
 
@@ -39,6 +40,7 @@ export function orderConnections(context: Context): void {
   }
 }
 
+/** Orders a task on a remote or guest node: before the old connection stops, or after the new one starts. */
 function orderBehind({ agenda, draft }: Context, task: RoleStep | InstanceChore, link: Link): void {
   const { connection, host } = link;
   const rule = task.kind === "role" ? "connection" : "connection-for-chore";
@@ -67,13 +69,14 @@ function usesOldConnection(agenda: Agenda, task: RoleStep | InstanceChore, link:
   return windsDown(task) || (task.kind === "role" && task.operation === "migrate_from");
 }
 
+/** Whether the task is part of taking an instance off its node or out of its role. */
 export function windsDown(task: RoleStep | InstanceChore): boolean {
   switch (task.kind) {
     case "role":
       return task.operation === "stop" || task.operation === "demote" || task.operation === "migrate_to";
     case "notify":
       return task.verb === "demote" || (task.verb === "stop" && task.phase === "pre");
-    // Once the container is replaced, no plan could tell that these are the failures of its predecessor.
+    // An outdated container's failures are cleared before it is replaced. Later, no plan could tell whose they are.
     case "clear-failures":
       return task.instance.primitive.implicit === undefined && isOutdated(task.instance.row);
     default:

@@ -1,7 +1,9 @@
-// The removal of cycles from a draft: preferences give way, and what requirements join in a cycle is left out.
+// Removes the cycles from a draft, and sorts its tasks. An edge is either a preference or a requirement (rules.ts). A
+// preference that would close a cycle is dropped. Tasks that requirements join in a cycle are left out, with all that
+// waits for them.
 //
-// An edge can close a cycle only inside a strongly connected component, so no search leaves its component. Most
-// plans have none of more than one task.
+// An edge can close a cycle only inside a strongly connected component, so no search leaves its component. In most
+// plans, each component is a single task.
 
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { componentsOf } from "../../../model/values/components.ts";

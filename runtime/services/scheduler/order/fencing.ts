@@ -51,12 +51,16 @@ function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): v
   }
 }
 
-/** A resource that does not require fencing counts as stopped when its node is lost, but not while that is online. */
+/**
+ * Whether the instance counts as stopped only after the fence. One that does not require fencing counts as stopped as
+ * soon as its node is lost, but not while that node is online.
+ */
 function stopsOnlyByFence({ instance, node }: RoleStep): boolean {
   if (requiresFencing(instance) || node.kind === "guest") return true;
   return node.presence === "online" && !needsMember(instance);
 }
 
+/** Puts each stop or demotion that a fence implies after that fence. */
 function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
   const fenceOf = agenda.byNode("fence");
 
@@ -89,6 +93,7 @@ function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
   }
 }
 
+/** Makes starts, promotions and migrations wait for the fences of the nodes where the resource may still run. */
 function orderRecovery({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
   const isOfGuest = ({ implied }: NodeStep) => implied !== undefined;
   const real = fences.filter((fence) => !isOfGuest(fence));
@@ -102,7 +107,8 @@ function orderRecovery({ agenda, draft }: Context, fences: readonly NodeStep[]):
       draft.link(allFenced, [step], "recovery");
       draft.link(guestsFenced, [step], "guest-recovery");
     } else if (step.operation === "start" && step.instance.primitive.settings.requires === "quorum") {
-      // Another copy of a group may have had only some of its members probed.
+      // A resource with requires=quorum waits only for the nodes on which it was never probed. In a cloned group,
+      // another copy's facts do not count, because only some of its members may have been probed.
       const lookUp = step.instance.row.instances.length > 1 ? factOn : sharedFactOn;
       const unprobed = fences.filter(({ node }) => lookUp(step.instance, node)?.known !== true);
       for (const fence of unprobed) draft.link([fence], [step], isOfGuest(fence) ? "guest-recovery" : "recovery");

@@ -24,7 +24,8 @@ export function orderUnprobedGuests({ agenda, draft }: Context): void {
   // A guest that stops will not be probed, so only its stop settles the question.
   const stopping = guests.filter(({ machine }) => agenda.stepsOf(machine, "stop").length > 0);
   const stops = stopping.flatMap(({ machine }) => agenda.stepsOf(machine, "stop"));
-  // What would never be looked for there does not wait for a stop that may be held up.
+
+  // Only what would have been probed in the guest waits, because the stop may be held up.
   const unnoticed = new Set(
     stopping.flatMap(({ node }) => unprobedOn(agenda.cluster, node).filter((copy) => !sharedFactOn(copy, node))),
   );

@@ -35,6 +35,7 @@ export function orderLifecycles(context: Context): void {
   for (const chore of agenda.chores) if (chore.kind !== "probe") orderChore(context, chore);
 }
 
+/** A group, clone or bundle as a whole is demoted, stopped, started and promoted in that order. */
 function orderPhases({ draft, phases }: Context, scope: Scope): void {
   let previous = IDLE;
   for (const verb of VERBS) {

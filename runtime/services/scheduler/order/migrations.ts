@@ -1,4 +1,5 @@
-// The meaning of precedences for live migration, which stands for both a stop and a start.
+// Orders live migrations. A migration stands for both a stop and a start, so it waits for what either would wait for by
+// a precedence (precedences.ts).
 
 import { flatMap } from "../../../kernel/objects.ts";
 import type { RoleStep } from "../steps/step.ts";

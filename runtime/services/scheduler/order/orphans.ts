@@ -1,4 +1,5 @@
-// The order between an orphan and the resources that may replace it, or may have depended on it.
+// The order between an orphan, which is a resource that was deleted from the configuration, and the resources that may
+// replace it, or may have depended on it.
 
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { START_ORDER } from "../../../model/history/entries.ts";
@@ -23,7 +24,10 @@ export function orderOrphans(context: Context): void {
   orderByStarts(context, new Set(ofOrphans.map(({ node }) => node)));
 }
 
-/** A resource may have been given the agent and parameters that another one had, as when two swap their ids. */
+/**
+ * A start or promotion waits for the stop of a service that ran with the same agent and parameters under another id, as
+ * when two resources swap their ids.
+ */
 function orderTakeovers({ agenda, draft }: Context, stops: readonly RoleStep[]): void {
   const released = new Map<string, RoleStep[]>();
   for (const stop of stops) {
@@ -34,7 +38,7 @@ function orderTakeovers({ agenda, draft }: Context, stops: readonly RoleStep[]):
   }
   if (released.size === 0) return;
 
-  // Many resources without parameters may be alike.
+  // One barrier for each service, because many resources without parameters may be alike.
   const barriers = new Map<string, readonly Task[]>();
   for (const step of agenda.roleSteps) {
     if (step.operation !== "start" && step.operation !== "promote") continue;
@@ -61,7 +65,10 @@ function orderReplacements({ agenda, draft }: Context, stops: readonly RoleStep[
   }
 }
 
-/** Nothing else is left to tell that a deleted file system lies beneath a database. */
+/**
+ * Stops each orphan in the reverse order of the starts on its node. Its constraints were deleted with it, so nothing
+ * else tells that a deleted file system lies beneath a database.
+ */
 function orderByStarts({ agenda, draft }: Context, nodes: ReadonlySet<Node>): void {
   const endings = agenda.roleSteps.filter(
     ({ operation, node, instance }) =>
@@ -71,7 +78,7 @@ function orderByStarts({ agenda, draft }: Context, nodes: ReadonlySet<Node>): vo
   for (const [node, steps] of groupBy(endings, (step) => step.node)) {
     if (agenda.cluster.distrusted.has(node)) continue;
 
-    // The coordinator's list is missing in a preview, and beyond the history of the configuration.
+    // The coordinator lists the order of the starts. Where the list is missing, as in a preview, the call ids decide.
     const listed = new Map(node.state?.attributes[START_ORDER]?.split(" ").map((id, rank) => [id, rank]));
     const rankOf = (step: RoleStep) =>
       listed.get(factOn(step.instance, node)?.historyId ?? "") ?? listed.size + startCallOf(step);

@@ -1,4 +1,5 @@
-// Phases: all the steps of one verb in one scope, enclosed by barriers and by the pool's notifications.
+// Phases. A phase is all the steps of one verb in one scope, such as the starts of a clone. Barriers and the pool's
+// notifications enclose it, so that an ordering can refer to the phase as a whole:
 //
 //   announcement -> pre-notifications -> entry -> steps -> completion -> post-notifications -> exit
 
@@ -11,8 +12,8 @@ import type { Task } from "./plan.ts";
 import type { Scope, Scopes } from "./scopes.ts";
 
 /**
- * Without notifications, the announcement is the entry and the completion is the exit. An instance's steps are all
- * four.
+ * The four points of a phase. Without notifications, the announcement is the entry and the completion is the exit. For
+ * a single instance, each point is its steps.
  */
 interface Phase {
   readonly announcement: readonly Task[];

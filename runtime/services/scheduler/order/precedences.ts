@@ -66,7 +66,7 @@ function* sequences({ phases, scopes }: Context): Iterable<Precedence> {
   }
 }
 
-/** What an instance runs on starts before it, and stops after it. */
+/** What an instance runs on starts before it, and stops after it. Each pair is the instance, then its foundation. */
 function* foundations({ scopes }: Context, pairs: Iterable<[Instance, Instance]>, rule: Rule): Iterable<Precedence> {
   for (const [above, below] of pairs) {
     const foundation = scopes.ofInstance(below);
@@ -76,7 +76,10 @@ function* foundations({ scopes }: Context, pairs: Iterable<[Instance, Instance]>
   }
 }
 
-/** Where only some prerequisites are needed (clone-min, require-all=false), all that can run are still waited for. */
+/**
+ * The order constraints. Where only some prerequisites are needed (clone-min, require-all=false), all that can run are
+ * still waited for.
+ */
 function* constraints({ agenda, scopes }: Context): Iterable<Precedence> {
   for (const ordering of agenda.cluster.orderings) {
     const later = scopes.ofSubject(ordering.then.subject);
@@ -99,6 +102,7 @@ function* antiColocations({ agenda, scopes }: Context): Iterable<Precedence> {
   }
 }
 
+/** For a mandatory anti-colocation: `first` gives up its role before `later` takes its own. */
 function* makeWay(first: Scope, later: Scope, leavingRole?: Role, arrivingRole?: Role): Iterable<Precedence> {
   const sameNode = first.kind === "instance" && later.kind === "instance";
 
@@ -119,7 +123,8 @@ export function orderPrecedences({ draft, phases }: Context, precedences: readon
 
     if (rule !== "constraint" || firstVerb !== "start" || laterVerb !== "start" || exit.length === 0) continue;
 
-    // A prerequisite that stops first waits for its dependent already.
+    // A prerequisite starts only after its running dependent has stopped, since that stop may fail. One that stops
+    // first waits for its dependent already.
     const isBase = ordering?.direction === "as-written" && first.instances[0]?.service.pool === undefined;
     if (isBase && phases.of(first, "stop") === IDLE)
       draft.link(phases.of(later, "stop").exit, phases.of(first, "start").entry, "dependent-stopped", ordering);

@@ -22,7 +22,8 @@ export function orderProbes(context: Context, precedences: readonly Precedence[]
 }
 
 /**
- * Joins a scope's probes, except those that wait for steps themselves: each of these must be able to give way alone.
+ * Joins the probes of each scope in one barrier. A probe that itself waits for a step stays outside it, so that its
+ * edge can be dropped alone if it closes a cycle.
  */
 function probeIndex({ agenda, draft }: Context): ProbesOf {
   const waits = (probe: InstanceChore) => draft.inputs.has(probe);
@@ -66,6 +67,7 @@ function orderBeforeStarts({ agenda, draft, phases, scopes }: Context, probesOf:
   }
 }
 
+/** A probe may find a copy that has to stop. So what waits for the stops of a scope also waits for its probes. */
 function orderBeforeStops(context: Context, probesOf: ProbesOf, precedences: readonly Precedence[]): void {
   const { agenda, draft, phases, scopes } = context;
 

@@ -20,7 +20,7 @@ type Requirement =
   | "history"
   /** Members start and are promoted in order, and are demoted and stopped in reverse. */
   | "group"
-  /** So are the copies of an ordered clone. */
+  /** The copies of an ordered clone follow the same order as the members of a group. */
   | "ordered-clone"
   /** A replica's address starts before its container, and stops after it. */
   | "replica"

@@ -1,5 +1,5 @@
-// Placements that are wrong, but on which Pacemaker comes to rest. They are kept with a warning, so that a cluster
-// that was taken over in such a state is not disturbed.
+// Two accidents of Pacemaker's placement of bundles. They are wrong, but a cluster can be at rest on them. They are
+// kept with a warning, so that a cluster that was taken over in such a state is not disturbed.
 
 import type { Instance, Node } from "../observe/state.ts";
 import type { PlanRemark } from "../result.ts";
@@ -12,7 +12,10 @@ import type { Term } from "./placement.ts";
 import { serviceOf } from "./rows.ts";
 import { ban, isMandatory, scoreOn } from "./terms.ts";
 
-/** The bans for a replica's content whose container is on a node that breaks a mandatory bond of the content. */
+/**
+ * A colocation that names the primitive inside a bundle cannot move the container. If the container's node `host`
+ * breaks a mandatory one, the primitive is banned from every node instead.
+ */
 export function contentBans(board: Board, content: Instance, host: Node): Term[] {
   return (board.bonds.byDependent.get(content.service) ?? []).flatMap((bond) => {
     const primaries = concernsContent(bond) && isMandatory(bond.score) ? primaryNodes(board, bond) : undefined;
@@ -23,6 +26,7 @@ export function contentBans(board: Board, content: Instance, host: Node): Term[]
   });
 }
 
+/** Warns of dependents whose locations a bundle ignores (`isUnheard` in look-ahead.ts). */
 export function unheardLocations(board: Board): PlanRemark[] {
   const { cluster, bonds, fixed } = board;
   const isLocated = ({ dependent }: Bond) => fixed.terms.get(dependent)?.some(({ why }) => why.kind === "location");

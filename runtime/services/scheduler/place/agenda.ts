@@ -1,4 +1,5 @@
-// The order of placement: connections first, then by priority, and every primary before its dependents.
+// The order of placement: connections first, then by priority, and every primary before its dependents. The result is a
+// list of tasks, which place.ts carries out.
 
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -13,16 +14,17 @@ import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
 import { homeOf, leadsOf, type Party, partiesOf } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
-/** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
+/** A dependent follows each bond as soon as that primary is placed, so its later primaries see which nodes remain. */
 export type PlacementTask =
   | { readonly kind: "follow"; readonly bond: Bond }
+  /** The instance adds the preferences of its mandatory dependents (look-ahead.ts). */
   | { readonly kind: "consult"; readonly instance: Instance }
   /** An instance, or a clone or bundle with all its instances. */
   | { readonly kind: "decide"; readonly party: Party };
 
 type Item = PlacementTask | { readonly kind: "visit"; readonly party: Party };
 
-/** A claim counts at most this many primaries, which keeps long chains linear. */
+/** The ranking of a service counts at most this many primaries, which keeps long chains linear. */
 const MAX_PRIMARIES = 32;
 
 export function agendaOf(board: Board): PlacementTask[] {
@@ -30,6 +32,7 @@ export function agendaOf(board: Board): PlacementTask[] {
   const connections = parties.filter((party) => "row" in party && party.primitive.connectsTo !== undefined);
   const roots = connections.concat(parties);
 
+  // A depth-first search with an explicit stack, because a chain of colocations may be thousands long.
   const tasks: PlacementTask[] = [];
   const visited = new Set<Party>();
   const pending = roots.map((party): Item => ({ kind: "visit", party })).reverse();
@@ -43,6 +46,7 @@ export function agendaOf(board: Board): PlacementTask[] {
   return tasks;
 }
 
+/** The parties that get a decision: each instance of a primitive or group, or a clone or bundle as a whole. */
 function decidersOf(service: Service): readonly Party[] {
   return service.pool === undefined ? instancesIn(service) : [service];
 }
@@ -70,7 +74,10 @@ function itemsForBond(bond: Bond): Item[] {
   return [...primaries.map((party): Item => ({ kind: "visit", party })), { kind: "follow", bond }];
 }
 
-/** Where capacity counts, running services claim theirs first, and then those with the strongest preferences. */
+/**
+ * By priority. Where capacity counts, equal priorities are ranked by `rankingScores`: running services come first, and
+ * then those with the strongest preferences.
+ */
 function servicesByPrecedence(board: Board): Service[] {
   const { services, definitions } = board.cluster;
   if (definitions.properties.placement === "default") return byPriority(services);
@@ -80,7 +87,10 @@ function servicesByPrecedence(board: Board): Service[] {
   return byPriority(ranked(services, (service) => rankingScores(preferences, service, nodes)));
 }
 
-/** A withheld ticket stops a clone's instances, but the clone's preferences still rank it and its dependents. */
+/**
+ * The board without the bans that withheld tickets put on clones. Such a clone stops, but its preferences still rank it
+ * and its dependents.
+ */
 function withoutCloneTickets(board: Board): Board {
   const { nodes, services } = board.cluster;
   const sheets = new Map(board.sheets);
@@ -91,7 +101,7 @@ function withoutCloneTickets(board: Board): Board {
   return { ...board, sheets };
 }
 
-/** The order in which claims are compared: that in which the nodes would be filled. */
+/** The nodes in the order in which they would be filled. Two services are compared by their scores in this order. */
 function nodesByPrecedence(board: Board): Node[] {
   const { nodes, definitions } = board.cluster;
   const isOpen = (node: Node) => Number(closureOf(board, node) === undefined);
@@ -108,7 +118,7 @@ function rankingScores(board: Board, service: Service, nodes: readonly Node[]): 
   const [party = service] = decidersOf(service);
   const sheet = sheetOf(board.cluster.nodes, sheetFor(board, party).terms);
 
-  // Members without influence count too: the claim orders the services, and chooses no node.
+  // Members without influence count too, because these scores only order the services, and choose no node.
   const memberBonds = decidersOf(service).flatMap((member) =>
     bondsAt(board.bonds.byPrimary, member).filter(({ why }) => why.kind === "group"),
   );

@@ -1,13 +1,13 @@
-// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, from links without a
-// carrier, and from nodes that cannot be fenced.
+// Aversions: bans that apply only as far as they stop nothing. They come from crash loops, from network links without a
+// carrier, and from nodes that cannot be fenced. For example, web leaves n1 after five crashes in a row, but stays if
+// n1 is its only node.
 //
-// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary
-// would be demoted without need, the aversion gives way by one level, until nothing is lost. So it cannot take
-// the last node, whatever the constraints are.
+// The placement with the aversions is compared with the one without. Where fewer instances would run or be promoted, or
+// a primary would be demoted without need, the aversion is weakened by one level (`LEVELS`), until nothing is lost. So
+// it cannot take the last node, whatever the constraints are.
 //
-// A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second level
-// spares the instance's own node, or a rebooting switch would let it fall back to a preferred one. Promotion scores are
-// too old to show whether replication has lost the same cable, so the agent decides that when it is demoted.
+// A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. Promotion
+// scores are too old to show whether replication has lost the same cable, so the agent decides that when it is demoted.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
@@ -43,10 +43,13 @@ interface Aversion {
 /** Whether an aversion bans its node. `present`: the instance on that node, if any. */
 type Level = (aversion: Aversion, present: Fact | undefined) => boolean;
 
-/** After the last level, an aversion bans nothing. */
+/** From the strongest to the weakest. After the last level, an aversion bans nothing. */
 const LEVELS: readonly Level[] = [
+  // Bans the node, unless the aversion is not urgent and a healthy instance runs there.
   ({ isUrgent }, present) => isUrgent || !isHealthy(present),
+  // Spares the instance's own node. Otherwise a rebooting switch would let it fall back to a preferred node.
   (_, present) => present === undefined,
+  // Also spares the nodes whose aversion is not urgent.
   ({ isUrgent }, present) => isUrgent && present === undefined,
 ];
 
@@ -60,7 +63,7 @@ function isPromotable({ service }: Instance): boolean {
 
 type Target = Pick<Aversion, "instance" | "node" | "isForPromotion">;
 
-/** A fault of a promotable clone bans only its promoted role. */
+/** What an aversion of the instance bans. For a promotable clone, that is only the promoted role. */
 function targetOf(instance: Instance, node: Node): Target {
   return { instance, node, isForPromotion: isPromotable(instance) };
 }
@@ -75,7 +78,10 @@ function siblingsOf({ service, primitive }: Instance): Instance[] {
   return instancesIn(service).filter((other) => other.primitive === primitive);
 }
 
-/** An instance of a plain clone usually has no other node, but what is colocated with the clone has. */
+/**
+ * The resources that must run with a plain clone. They avoid a node on which the clone crashes, because they can move,
+ * whereas a copy of the clone usually has no other node.
+ */
 function followersOf({ colocations }: Cluster, { service }: Instance): Instance[] {
   if (service.pool === undefined || service.pool.promotable) return [];
   return colocations
@@ -120,7 +126,10 @@ function aversionsOf(cluster: Cluster): Aversion[] {
   return aversions;
 }
 
-/** None if no available node is better. A fence device runs nothing that would need a fence. */
+/**
+ * The aversions to nodes that cannot be fenced. There are none unless an available node can be fenced. Fence devices
+ * have none, since they run nothing that would need a fence.
+ */
 function unfenceableOf(cluster: Cluster): Aversion[] {
   const lossOf = ({ attributes }: Node) => readFencingLoss(attributes.get(UNFENCEABLE_ATTRIBUTE));
   const marked = cluster.nodes.flatMap((node) => {
@@ -135,6 +144,7 @@ function unfenceableOf(cluster: Cluster): Aversion[] {
   return [...groupBy(cluster.instances, ({ primitive }) => primitive).values()].flatMap(([instance]) => {
     if (instance === undefined || instance.primitive.isFenceDevice) return [];
 
+    // The values of `isForPromotion`. A bundle's content has no choice of node, but may have one of role.
     const ofInstance = isContent(instance) ? [] : [false];
     const ofPromotion = isPromotable(instance) && instance.primitive.implicit === undefined ? [true] : [];
     return [...ofInstance, ...ofPromotion].flatMap((isForPromotion) =>
@@ -191,7 +201,7 @@ function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments
   return losers;
 }
 
-/** The services that have asked for a replica and for no say in its placement, and all that must run with them. */
+/** The services that follow an unpromoted instance with influence=false, and all that must run with them. */
 function replicaFollowers({ colocations }: Cluster): ReadonlySet<Service> {
   const followers = new Set(
     colocations
@@ -238,8 +248,9 @@ function withColocated(
 type PlaceWith = (limits: readonly Limit[]) => Board;
 
 /**
- * A node that cannot be fenced still serves its clients, so its aversions give way to the others. Those of the promoted
- * role are weighed apart, since a clone that needs every node can still choose its primary.
+ * Places the cluster under all aversions. A node that cannot be fenced still serves its clients, so the aversions to it
+ * give way to the other kinds. Among them, those of the promoted role are weighed separately, since a clone that needs
+ * every node can still choose its primary.
  */
 export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
   const unfenceable = unfenceableOf(cluster);
@@ -250,7 +261,10 @@ export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
   return giveWay(cluster, aversionsOf(cluster), LEVELS, avoiding(true, avoiding(false, placeWith)));
 }
 
-/** Each round moves at least one primitive to its next level, so the loop ends. */
+/**
+ * Places again and again, and weakens the aversions that cost something, until none does. Each round moves at least one
+ * primitive to its next level, so the loop ends. `cutOff` are the primaries that are demoted for a lost carrier.
+ */
 function giveWay(cluster: Cluster, aversions: readonly Aversion[], allLevels: readonly Level[], placeWith: PlaceWith) {
   const plain = placeWith([]);
   // The aversions of one primitive give way together.
@@ -265,13 +279,15 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allLevels: re
     const result = placeWith(banning.flatMap((aversion) => limitsOf(aversion)));
     const losers = losersOf(cluster, plain.assignments, result.assignments);
 
-    // What runs on a replica must not keep the primary on a bad node, so only its own aversions give way to it.
+    // A service that follows an unpromoted instance must not keep the primary on a bad node. So its loss weakens only
+    // its own aversions and those of its dependents.
     const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));
     const followers = replicaFollowers(cluster);
     const colocations = cluster.colocations.filter(({ primary }) => followers.has(primary.service));
     const ofFollowers = among(withColocated({ colocations }, new Set([...losers].filter((one) => followers.has(one)))));
     if (ofFollowers.length === 0) for (const service of followers) losers.delete(service);
 
+    // A healthy instance that is moved, or a primary that is demoted without need, is a loss too.
     for (const service of displacedBy(cluster, plain.assignments, result.assignments, aversions)) losers.add(service);
     const demoted = demotedBy(cluster, plain.assignments, result.assignments);
     for (const primary of demoted)
@@ -281,7 +297,8 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allLevels: re
     const cutOff = demoted.filter((primary) => beside(cluster, primary, banning).some(isLinkDown));
     if (losers.size === 0) return { board: result, cutOff };
 
-    // The nearest suspects first. Through capacities, any move can displace any resource.
+    // Weaken the aversions nearest to the loss. If none is near, weaken all: through capacities, any move can displace
+    // any resource.
     const suspects = [ofFollowers, among(losers), among(withColocated(cluster, losers))].find(
       ({ length }) => length > 0,
     );

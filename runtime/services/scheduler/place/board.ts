@@ -1,4 +1,5 @@
-// The working state of placement: the scores so far, the decisions made, and what they have used up.
+// The board: the working state of one placement. It has each party's sheet of scores so far, the decisions made, and
+// the capacity that they have used up.
 
 import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";
@@ -19,7 +20,7 @@ export interface Board {
   readonly holds: Holds;
   readonly fixed: FixedTerms;
   readonly bonds: Bonds;
-  /** The fixed terms, and those of the mandatory bonds that have been followed. */
+  /** Each party's fixed terms, and those of the bonds that it has followed so far. */
   readonly sheets: Map<Party, Sheet>;
   /** In the order of the decisions. */
   readonly assignments: Map<Instance, Assignment>;
@@ -31,7 +32,10 @@ export interface Board {
   readonly free: readonly Map<string, number>[];
   /** The instances that cannot leave each node, whoever is placed before them. */
   readonly pinned: ReadonlyMap<Node | undefined, readonly Instance[]>;
-  /** Why a node runs nothing, by `Node.index`. For a remote or guest node, it changes when its connection is placed. */
+  /**
+   * Why a node is closed, which means that it can run nothing, by `Node.index`. Undefined for an open node. For a
+   * remote or guest node, it changes when its connection is placed.
+   */
   readonly closures: (Unavailability | undefined)[];
   /** The bans that follow from `closures`, once they have been asked for. */
   closureTerms: readonly Term[] | undefined;
@@ -65,7 +69,10 @@ export function sheetFor({ cluster, fixed, sheets }: Board, party: Party): Sheet
   return sheet;
 }
 
-/** The party's bonds at one end. An instance that chooses a node also has those of its clone or bundle. */
+/**
+ * The party's bonds in `index`, which is `byDependent` or `byPrimary`. An instance that chooses the node for its row
+ * also has those of its clone or bundle.
+ */
 export function bondsAt(index: ReadonlyMap<Party, readonly Bond[]>, party: Party): readonly Bond[] {
   const direct = index.get(party) ?? NONE;
   if (!("row" in party) || party.service.pool === undefined) return direct;
@@ -82,6 +89,7 @@ export function turnOf({ turns }: Board, instance: Instance | undefined): number
   return (instance && turns.get(instance)) ?? 0;
 }
 
+/** Notes the decision about an instance, and the load and capacity that it takes. */
 export function record(board: Board, instance: Instance, assignment: Assignment): void {
   const { node, scores, terms } = assignment;
   board.assignments.set(instance, assignment);
@@ -94,6 +102,7 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
     take(free, instance);
   }
 
+  // Placing a connection opens or closes its remote or guest node.
   const remote = remoteNodeOf(board.cluster.nodes, instance);
   const closure = remote && unavailability(board.cluster, remote, node !== undefined);
   if (remote === undefined || closure === closureOf(board, remote)) return;
@@ -114,13 +123,14 @@ export function closureTerms(board: Board): readonly Term[] {
   return board.closureTerms;
 }
 
-/** Whether an available node keeps at least the lowest score if the term is added. */
+/** Whether some open node would still have a score of at least `lowest` if the term were added to the sheet. */
 export function leavesNode(board: Board, { totals: { listed, values } }: Sheet, term: Term, lowest = 0): boolean {
   return listed.some(
     (node, at) => closureOf(board, node) === undefined && addScores(values[at] ?? 0, scoreOn(term, node)) >= lowest,
   );
 }
 
+/** Adds an advisory term to the sheet, unless that would leave no node. */
 export function advise(board: Board, sheet: Sheet, term: Term): void {
   if (leavesNode(board, sheet, term)) add(sheet, term);
 }

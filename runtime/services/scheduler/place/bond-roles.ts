@@ -1,4 +1,5 @@
-// What the roles that a bond names mean: whether it places instances, promotes them, or does nothing.
+// Classifies a bond (a colocation, see bonds.ts) by the roles that it names: it may decide where the dependent runs,
+// which of its instances are promoted, both, or nothing.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Role } from "../define/definitions.ts";
@@ -6,7 +7,10 @@ import type { Bond } from "./bonds.ts";
 import { serviceOf } from "./rows.ts";
 import { isMandatory } from "./terms.ts";
 
-/** An advisory bond, or one to a primitive, has no effect if it names a role that its resources never have. */
+/**
+ * Whether the bond has no effect, because it names a role that its resources never have. That applies to an advisory
+ * bond, and to one whose primary is not cloned.
+ */
 export function isVoid(bond: Bond): boolean {
   const { dependentRole, primary, primaryRole, score } = bond;
   if (!isMandatory(score) && isPromotableRole(primaryRole) && !namesRole(bond)) return true;
@@ -17,7 +21,7 @@ export function isPromotableRole(role: Role | undefined): role is "Promoted" | "
   return role === "Promoted" || role === "Unpromoted";
 }
 
-/** It follows the instances of a promotable primary in one role. */
+/** Whether the bond follows only the promoted, or only the unpromoted, instances of a promotable primary. */
 export function namesRole({ primary, primaryRole }: Bond): boolean {
   return isPromotableRole(primaryRole) && serviceOf(primary).pool?.promotable === true;
 }
@@ -36,22 +40,25 @@ export function isInterleaved({ dependent }: Bond): boolean {
   return serviceOf(dependent).pool?.interleave === true;
 }
 
-/** Any copy of the primary will do, so the bond only excludes the nodes without one. */
+/** Whether any copy of the primary will do, so that the bond only excludes the nodes without one. */
 export function isUnpaired(bond: Bond): boolean {
   return demandsAnyCopy(bond) && !isInterleaved(bond);
 }
 
-/** A bond for one role decides who is promoted. */
+/** Whether the bond has a say in which instances of the dependent are promoted. */
 export function concernsPromotion(bond: Bond): boolean {
   return isForRole(bond) && (bond.dependentRole === "Promoted" || !isUnpaired(bond));
 }
 
-/** It names the primitive in a bundle, which it can stop, but not move. */
+/** Whether the dependent is the primitive inside a bundle. Such a bond can stop it, but cannot move its container. */
 export function concernsContent(bond: Bond): boolean {
   return bond.why.kind === "colocation" && bond.why.colocation.dependent.alias !== undefined && !isForRole(bond);
 }
 
-/** A bond for one role affects where instances run only if its primary is a clone. */
+/**
+ * Whether the bond has a say in where the dependent runs. One for a single role of it can only if the primary is a
+ * clone.
+ */
 export function concernsNodes(bond: Bond): boolean {
   if (!isForRole(bond)) return !concernsContent(bond);
   if (serviceOf(bond.primary).definition.kind !== "clone") return false;
@@ -61,7 +68,7 @@ export function concernsNodes(bond: Bond): boolean {
   return demandsAnyCopy(bond) && (isUnpromoted || isInterleaved(bond));
 }
 
-/** An instance of an interleaved clone is bound to one instance of a primary clone, not to all. */
+/** Whether the bond pairs each copy of an interleaved clone with one copy of the primary, instead of with all. */
 export function isPairing(bond: Bond): boolean {
   return isInterleaved(bond) && !("row" in bond.primary) && concernsNodes(bond);
 }

@@ -1,4 +1,5 @@
-// Bonds: the colocations of constraints, groups, guests and bundles, in one form and indexed by both ends.
+// Bonds: every reason why one resource follows or avoids another, in one form. They come from colocation constraints,
+// groups, guests and bundles, and are indexed by both ends: the dependent, which follows, and the primary.
 
 import { flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -15,16 +16,21 @@ import { isMandatory } from "./terms.ts";
 
 export interface Bond {
   readonly dependent: Party;
-  /** It looks ahead at the dependent. In a group, that is the last member, which the others look ahead at. */
+  /**
+   * The party that is placed first, and that looks ahead at the dependent's preferences. For a group it is the last
+   * member, which passes them on to the earlier ones.
+   */
   readonly primary: Party;
-  /** The instances whose nodes count, by row. */
+  /** The instances whose nodes the dependent follows, by row. */
   readonly primaryRows: readonly (readonly Instance[])[];
   readonly dependentRole?: Role | undefined;
   readonly primaryRole?: Role | undefined;
   readonly score: number;
   readonly attribute: string;
   readonly influence: boolean;
-  /** The dependent has it on behalf of another member of its group, so a look-ahead goes no further. */
+  /**
+   * The constraint names another member of the dependent's group (`adoptersFor`). A look-ahead goes no further here.
+   */
   readonly adopted: boolean;
   readonly why: Attachment;
 }
@@ -51,7 +57,7 @@ export function bondsOf(cluster: Cluster): Bonds {
 
 type End = "primary" | "dependent";
 
-/** Only the resource at the other end decides the precedence, never the score. */
+/** Groups the bonds by one end. Each list is sorted by the resource at the other end, never by the score. */
 function indexBy(bonds: readonly Bond[], end: End, otherEnd: End): Map<Party, Bond[]> {
   const index = groupBy(bonds, (bond) => bond[end]);
   const compare = (left: Bond, right: Bond) =>
@@ -106,7 +112,8 @@ function hostBonds(cluster: Cluster): Bond[] {
     // What a guest's machine hosts runs on the guest node, not beside the machine.
     if (machines.has(host) && instance.primitive.connectsTo === undefined) return [];
 
-    // The node that the machine is about to leave may take no new resource.
+    // A connection that is made only so that its guest can be stopped (decide/decide.ts) is bound loosely: the node
+    // that the machine is about to leave may take no new resource.
     const isInterim = cluster.definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
     const { lacksKey, unreachedBy = [] } = links.get(instance) ?? {};
     const isLoose = inBundle || isInterim || unreachedBy.length > 0;
@@ -142,7 +149,10 @@ function dependentsIn(subject: Subject): readonly Party[] {
   return subject.whole && subject.service.pool !== undefined ? [subject.service] : choosersIn(subject);
 }
 
-/** A group's first member chooses the node for all. A frozen member ignores the bond, so the next must have it too. */
+/**
+ * The other members of the dependent's group that get its bond too. The first member does, since it chooses the node
+ * for all. A frozen member ignores bonds, so the member after it gets a mandatory one as well.
+ */
 function adoptersFor(dependent: Party, mandatory: boolean): readonly Party[] {
   if (!("row" in dependent) || groupOf(dependent.service)?.colocated !== true) return [];
 

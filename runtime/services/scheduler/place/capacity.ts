@@ -19,8 +19,9 @@ export function compareCapacity({ free }: Board, left: Node, right: Node): numbe
 }
 
 /**
- * Bans the nodes that lack room for the instance and for all that must run with it. If none has that much room,
- * only the instance counts, and the result is the roomiest node, where most of the others will fit.
+ * Bans the nodes that lack room for the instance and for all that must run with it. If no node has that much room, it
+ * bans only those that lack room for the instance itself, and returns the node with the most free capacity, where most
+ * of the others will fit.
  */
 export function requireCapacity(board: Board, sheet: Sheet, instance: Instance): Node | undefined {
   const { nodes } = board.cluster;
@@ -38,8 +39,9 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   const fitsTogether = leavesNode(board, sheet, together);
   add(sheet, fitsTogether ? together : banFull([instance]));
 
-  // The copies of dependent clones count in the choice of a new node, but drive nothing from the one that it has.
-  // Nor do they alter a move that may be blocked, on which the places of settled resources can depend.
+  // Room for the copies of dependent clones is only advice: it counts in the choice of a new node, but never bans the
+  // current one. It is left out if a move from there may be blocked, because the places of other resources can depend
+  // on that move.
   const mayBeBlocked = board.pinned.size > 0 && candidates.some((node) => node === current);
   const withCopies = candidates.length > 1 && !mayBeBlocked ? companionsOf(board, instance, true) : companions;
   if (withCopies.length > companions.length) advise(board, sheet, banFull(withCopies, current));
@@ -50,7 +52,10 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   );
 }
 
-/** A newcomer leaves room for what is pinned to the node. One that is there already is not driven out for it. */
+/**
+ * Whether `demand` fits on the node. An instance that is new there must leave room for the instances that cannot leave
+ * the node. One that is there already is not driven out for them.
+ */
 export function hasRoom(board: Board, instance: Instance, node: Node, demand: ReadonlyMap<string, number>): boolean {
   const pinned = currentNodeOf(instance) === node ? undefined : board.pinned.get(node);
   const reserved =

@@ -11,7 +11,7 @@ import type { Assignment, Source, TieRule } from "./placement.ts";
 import { isContent } from "./rows.ts";
 import { add, ban, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
-/** Completes the sheet and proposes an assignment. `preferred` wins every tie. */
+/** Adds the last bans to the sheet, and proposes an assignment without recording it. `preferred` wins every tie. */
 export function choose(board: Board, instance: Instance, sheet: Sheet, preferred?: Node): Assignment {
   const { nodes } = board.cluster;
   const { terms, totals: scores } = sheet;
@@ -47,7 +47,8 @@ function chooseBest(board: Board, instance: Instance, sheet: Sheet, stop?: Sourc
   const best = bestNodes(scores.listed, sheet);
   const first = best[0];
   if (first === undefined) {
-    // Advice is given before capacities are known, and must not stop an instance either.
+    // No node is left. Advisory terms were added before capacities were known, and must not stop a running instance. So
+    // it chooses again without them.
     const binding = terms.filter(({ why }) =>
       why.kind === "colocation" ? isMandatory(why.colocation.score) : why.kind !== "dependent",
     );
@@ -61,12 +62,14 @@ function chooseBest(board: Board, instance: Instance, sheet: Sheet, stop?: Sourc
   const rules = tieRules(board, instance, totalOn(sheet, first), preferred, roomiest);
   const { node, why } = breakTie(board, best, rules);
 
+  // Nodes can beat each other in a circle by their capacities. An instance on such a node stays there.
   const current = definitions.properties.placement === "balanced" ? restingNodeOf(instance) : undefined;
   if (node !== undefined && current !== undefined && current !== node && cycleWith(node, best, rules).has(current))
     return { node: current, role, terms, scores, why: { kind: "tie", rule: "current", rival: node } };
   return { node, role, terms, scores, why };
 }
 
+/** The assignment that leaves an instance on its node and in its role. */
 export function unchanged(instance: Instance, { terms, scores }: Pick<Assignment, "terms" | "scores">): Assignment {
   const [fact] = instance.active;
   return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
@@ -105,15 +108,18 @@ function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {
 /** A comparison is positive if the left node is better. */
 type TieRules = readonly { readonly name: TieRule; readonly compare: (left: Node, right: Node) => number }[];
 
+/** The rules that decide between nodes with the same `score`. The first rule that tells two nodes apart wins. */
 function tieRules(board: Board, instance: Instance, score: number, preferred?: Node, roomiest?: Node): TieRules {
   const strategy = board.cluster.definitions.properties.placement;
   const current = restingNodeOf(instance);
   const favour = (node: Node | undefined) => (left: Node, right: Node) =>
     Number(left === node) - Number(right === node);
   const loadOf = (node: Node) => board.loads[node.index] ?? 0;
-  // Where nothing speaks for any node, and among the instances of a unique clone, balance matters more than rest.
+
+  // An instance stays on its node if that has a positive score, or is the target of its migration. With a score of 0,
+  // and in a unique clone, an even load comes first.
   const isSettled = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
-  // The balance is unknown to one side of a split brain, and until a fenced remote node is back.
+  // It also stays while the load cannot be known: on one side of a split brain, and until a fenced remote node is back.
   const mayReturn = ({ kind }: Node) => kind === "remote" || isFrozenPartition(board.cluster);
   const rests = isSettled || [...board.cluster.distrusted.keys()].some(mayReturn);
 
@@ -137,7 +143,8 @@ function compareBy(rules: TieRules, left: Node, right: Node): number {
 }
 
 function breakTie({ cluster }: Board, tied: readonly Node[], rules: TieRules): Pick<Assignment, "node" | "why"> {
-  // Comparisons of capacity are not transitive, so the method decides. Earlier releases sort all nodes, in name order.
+  // Comparisons of capacity are not transitive, so the winner depends on the method. This one, a sort of all nodes from
+  // the order of their names, must stay: another would move services at an upgrade.
   const bestFirst = (left: Node, right: Node) =>
     Number(tied.includes(right)) - Number(tied.includes(left)) || compareBy(rules, right, left);
   const isBalanced = cluster.definitions.properties.placement === "balanced";
@@ -158,7 +165,7 @@ function cycleWith(winner: Node, tied: readonly Node[], rules: TieRules): Readon
   return cycle;
 }
 
-/** Of several nodes on which it is active: the target of its migration, or else the first in the history. */
+/** The node on which the instance runs. Of several: the target of its migration, or else the first in the history. */
 function restingNodeOf(instance: Instance): Node | undefined {
   const { active, facts } = instance;
   if (active.length < 2 || isMigrating(instance)) return active[0]?.node;

@@ -17,7 +17,7 @@ import { add, isMandatory, type Sheet, scoreOn, termOf } from "./terms.ts";
 export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
   if (isVoid(bond)) return undefined;
 
-  // Only advice depends on the order in which it is given.
+  // Advisory terms can be dropped, so their order matters. Mandatory terms need no sorting.
   const rows = isMandatory(bond.score) ? bond.primaryRows : ranked(bond.primaryRows, (row) => [-turnOf(board, row[0])]);
   const nodes: Node[] = [];
   for (const instances of rows) {
@@ -38,6 +38,7 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     if (node === undefined || isFailedPrimary(lead, bond) || awaitsQuorum(board, lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
 
+    // A mandatory bond to a group needs all its members on the node.
     const needsAll = !inBundle && bond.score >= INFINITY && instances.length > 1;
     if (!needsAll || !instances.some((member) => isElsewhere(board, member, node, bond))) nodes.push(node);
   }
@@ -51,8 +52,9 @@ function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): bo
 }
 
 /**
- * A copy or a group's first member that a failure has blocked keeps only clones that are not interleaved with it, and
- * what follows the unpromoted role. It still repels, since it may be running.
+ * Whether the dependent must not follow this instance, because a failure has blocked it. That applies to a copy of a
+ * clone and to the first member of a group. Such an instance still counts for clones that are not interleaved with it,
+ * for bonds to the unpromoted role, and for negative bonds, since it may be running.
  */
 function isFailedPrimary(instance: Instance, bond: Bond): boolean {
   const { active, service, row, frozen } = instance;
@@ -74,7 +76,7 @@ function hasRole(board: Board, instance: Instance, bond: Bond): boolean {
   return !namesRole(bond) || board.assignments.get(instance)?.role === bond.primaryRole;
 }
 
-/** One score for the nodes beside the primaries, and another for those apart from them. */
+/** A term with one score for the nodes beside the primaries, and another for the nodes apart from them. */
 export function bondTerm(
   { cluster: { nodes } }: Board,
   { attribute, why }: Bond,
@@ -87,6 +89,7 @@ export function bondTerm(
   return termOf(nodes, why, (node) => (sites.has(siteOf(node, attribute)) ? beside : apart));
 }
 
+/** Adds the terms of one bond to the follower's sheet. `placed` are the primary's nodes, if the caller knows them. */
 export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond, placed?: readonly Node[]): void {
   const primaries = concernsNodes(bond) ? (placed ?? primaryNodes(board, bond)) : undefined;
   if (primaries === undefined) return;
@@ -97,13 +100,14 @@ export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bon
     return;
   }
 
-  // Each row of the primary advises separately. One that is stopped counts against every node.
-  // Advice that would leave no node is dropped, so a repelled instance hears last of the node that it is on.
+  // Each running row of the primary adds a term of its own. A term that would leave no node is dropped. So for a
+  // negative bond, the term about the follower's current node comes last, and the follower can stay there.
   const current = bond.score < 0 ? currentNodeOf(follower) : undefined;
   const advisers = ranked(primaries, (node) => [Number(node !== current)]);
   for (const node of advisers) advise(board, sheet, bondTerm(board, bond, [node], [bond.score, 0]));
   if (bond.score < 0 || namesRole(bond)) return;
 
+  // Each stopped row of the primary counts against every node.
   const configured = bond.primaryRows.filter(([first]) => first?.removed === false).length;
   const penalty = termOf(board.cluster.nodes, bond.why, () => -bond.score);
   for (let row = primaries.length; row < configured; row += 1) advise(board, sheet, penalty);

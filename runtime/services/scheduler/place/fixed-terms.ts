@@ -1,4 +1,5 @@
-// Fixed terms: those that hold wherever the other resources are placed.
+// Fixed terms: the scores that do not depend on where other resources are placed. They come from locations, tickets,
+// node health, stickiness, failures and locks. Each party's sheet starts with them.
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
@@ -38,6 +39,7 @@ export interface FixedTerms {
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
 }
 
+/** Collects the fixed terms of all parties. `limits` are those that holds and aversions add. */
 export function fixedTermsOf(cluster: Cluster, limits: readonly Limit[]): FixedTerms {
   const terms: Terms = new Map();
   const promotionTerms: Terms = new Map();
@@ -91,7 +93,7 @@ function addForPromotion(terms: Terms, { rows }: Subject, term: Term): void {
   addTo(terms, leadsOf(rows.flatMap(([first]) => first?.row ?? [])), term);
 }
 
-/** loss-policy=freeze leaves the active instances alone. */
+/** The parties that a withheld ticket bans. loss-policy=freeze leaves the active instances alone. */
 function ticketHolders(dependency: TicketDependency): readonly Party[] {
   const { ticket, lossPolicy, subject } = dependency;
   const instances = subject.rows.flat();
@@ -152,6 +154,7 @@ function addHealth(cluster: Cluster, terms: Terms): void {
   }
 }
 
+/** Bans the remote and guest nodes that are of the wrong kind for a resource. */
 function addNodeBans(cluster: Cluster, terms: Terms): void {
   const { nodes, links, services } = cluster;
   if (links.size === 0) return;
@@ -171,7 +174,7 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
   }
 }
 
-/** Each instance can only keep its node and its role, or give them up. */
+/** For a partition that can start nothing: each instance can only keep its node and its role, or give them up. */
 function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTerms: Terms): void {
   const why = { kind: "no-quorum" } as const;
   for (const instance of instances) {
@@ -189,7 +192,7 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
     append(terms, instance, termOn({ kind: "stickiness", instance }, current.node, stickiness));
   }
 
-  // A copy on a node that is being patched must not cost the working one its place.
+  // While a node is patched, a package may start a second copy there. That must not cost the working copy its place.
   const stray = instance.multiplyActive ? strayCopyNode(definitions.properties.values) : undefined;
   const working = stray === undefined ? undefined : instance.active.find(({ node }) => node.name !== stray);
   if (working !== undefined && instance.frozen === undefined)
@@ -199,12 +202,13 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
     append(terms, instance, termOn({ kind: "frozen", instance }, current.node, INFINITY));
   }
 
-  // A mere preference is not worth the fence that a move would take.
+  // An instance whose state cannot be seen stays. A mere preference is not worth the fence that a move would take.
   const blindness = blindnessOf(instance, current);
   if (current !== undefined && blindness !== undefined)
     append(terms, instance, termOn({ kind: blindness, instance }, current.node, INFINITY));
 
-  // It starts nowhere, so its failures must not drive its prerequisites away.
+  // A resource that has never run and is blocked starts nowhere. Its failures add no bans, which would drive its
+  // primaries away.
   const isSpared = instance.frozen === "failed" && instance.facts.some(({ spared }) => spared);
   if (isSpared && copiesOf(instance).every(({ frozen }) => frozen)) return;
 
@@ -226,7 +230,8 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
 }
 
 /**
- * A replica's content has no other node to go to, so excluding its node gains nothing while it can be recovered there.
+ * Whether a bundle's content is recovered on its guest node despite a failure that would exclude the node. It has no
+ * other node to go to, so the ban would gain nothing.
  */
 function recoversInPlace(instance: Instance, fact: Fact): boolean {
   const isUntried = fact.excludes !== undefined && isProbe(fact.excludes.failure);
@@ -237,7 +242,7 @@ function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: n
   return failCount >= threshold && ignored === undefined && retried !== true;
 }
 
-/** The copies of an anonymous clone are interchangeable, so a node that is unfit for one is unfit for all. */
+/** The parties that a ban of the instance applies to. A node that is unfit for one anonymous copy is unfit for all. */
 function sharersOf(instance: Instance): readonly Party[] {
   return isInterchangeable(instance.service) ? partiesOf(instance.service) : [instance];
 }

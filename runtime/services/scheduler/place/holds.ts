@@ -12,11 +12,15 @@ export function holdOn(holds: Holds, instance: Instance, verb: string): Hold | u
   return holds.get(instance)?.find(({ operation }) => operation === verb);
 }
 
-/** It cannot leave its node. */
+/** Whether the instance cannot leave its node: it is frozen, or its stop is held. */
 export function isPinned(holds: Holds, instance: Instance): boolean {
   return instance.frozen !== undefined || holdOn(holds, instance, "stop") !== undefined;
 }
 
+/**
+ * The terms that follow from the holds. A held stop keeps the instance on its node. A held start or promotion bans the
+ * step's node, or all nodes but the current one if it would be blocked everywhere.
+ */
 export function limitsOf({ nodes }: Cluster, holds: Holds): Limit[] {
   return [...holds.values()].flat().flatMap((step) => {
     const { operation, instance, node } = step;
@@ -26,7 +30,8 @@ export function limitsOf({ nodes }: Cluster, holds: Holds): Limit[] {
     const isForPromotion = operation === "promote";
     if (!isForPromotion && (operation !== "start" || isPinned(holds, instance))) return [];
 
-    // At first the instance may stay as it is, since it may have needed the step only for a move or a restart.
+    // After its first hold, the instance may stay as it is, since it may have needed the step only for a move or a
+    // restart. A second hold of the same step bans its current node too.
     const mayStay = step === holdOn(holds, instance, operation);
     if (isForPromotion && mayStay && holdOn(holds, instance, "start")) return [];
 

@@ -1,4 +1,5 @@
-// The look-ahead: a primary adds the preferences of its dependents, so that they can follow it.
+// The look-ahead: before a primary chooses its node, it adds the preferences of its dependents, so that they can follow
+// it. If web must run with db and is banned from n1, db avoids n1 too, unless that leaves db no node.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance } from "../observe/state.ts";
@@ -16,7 +17,10 @@ const MAX_VISITS = 8;
 /** It crosses at most this many advisory or negative bonds, which keeps placement linear in their number. */
 const MAX_LOOSE_BONDS = 64;
 
-/** The bonds whose dependents have a say. Without influence, they have one only in where a stopped primary starts. */
+/**
+ * The bonds whose dependents have a say in where the primary runs. One with influence=false has a say only while the
+ * primary is stopped.
+ */
 export function influencesOn(board: Board, primary: Party): readonly Bond[] {
   const bonds = bondsAt(board.bonds.byPrimary, primary);
   if (bonds.length === 0 || bonds.every(({ influence }) => influence)) return bonds;
@@ -28,7 +32,10 @@ export function influencesOn(board: Board, primary: Party): readonly Bond[] {
   );
 }
 
-/** As in Pacemaker, the containers of a bundle with a primitive look ahead at its first dependent only. */
+/**
+ * Whether the primary ignores this dependent. As in Pacemaker, the containers of a bundle with a primitive look ahead
+ * at the bundle's first dependent only.
+ */
 export function isUnheard({ bonds }: Board, bond: Bond): boolean {
   const { primary, why } = bond;
   if ("row" in primary || primary.definition.kind !== "bundle") return false;
@@ -57,7 +64,7 @@ interface Visit {
   /** The product of the scores of the bonds on the way, each as a fraction of INFINITY. */
   readonly weight: number;
   readonly depth: number;
-  /** The nearest constraint on the way lets its primary make way for a rival. */
+  /** The nearest colocation constraint on the way is stronger than its primary's stickiness (`yields`). */
   readonly makesWay: boolean;
 }
 
@@ -97,7 +104,10 @@ function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
   }
 }
 
-/** A group has a claim to its last node only if the locations of the group as a whole leave it no other. */
+/**
+ * Whether a dependent that avoids its primary may push that off the dependent's last node. A group may only if the
+ * locations of the group as a whole leave it no other.
+ */
 function mayDisplacePrimary(board: Board, { adopted, dependent, why }: Bond): boolean {
   if (adopted) return false;
   if (why.kind !== "colocation" || why.colocation.dependent.definition.kind !== "group") return true;
@@ -117,7 +127,9 @@ function hasSingleNode({ totals }: Sheet): boolean {
 export function preferenceTerm(board: Board, bond: Bond, weight: number, makesWay = false): Term {
   const { dependent, attribute, why } = bond;
   const sheet = sheetFor(board, dependent);
-  // That a rival cannot run on a node is a reason to go there only if the rival has a single node left.
+
+  // With a negative weight, the dependent is a rival. That it cannot run on a node is a reason to go there only if the
+  // rival has a single node left.
   const heedsNegative = weight >= 0 || (makesWay && hasSingleNode(sheet));
 
   const values = bestBySite(board, sheet, attribute);
@@ -147,7 +159,9 @@ function yields({ why, score }: Bond): boolean {
   return why.kind === "colocation" && why.colocation.primary.definition.settings.stickiness < Math.abs(score);
 }
 
-/** A look-ahead that only ranks: where it would exclude a node, it leaves a score of 1 at most. */
+/**
+ * A look-ahead that ranks the nodes without excluding any. Where it would exclude one, it leaves a score of 1 at most.
+ */
 export function rankAhead(board: Board, sheet: Sheet, bond: Bond): void {
   const trial = copyOf(sheet);
   lookAhead(board, trial, bond, 1 - INFINITY);

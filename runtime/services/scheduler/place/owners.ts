@@ -7,16 +7,22 @@ import { type Board, closureTerms, nodeOf } from "./board.ts";
 import type { Term } from "./placement.ts";
 import { add, allowedNodes, ban, type Sheet, scoreOn, sheetOf } from "./terms.ts";
 
+/** If the instance is a connection: its remote or guest node, and the link to that. */
 export function linkOf({ cluster }: Board, instance: Instance): [Node, Link] | undefined {
   const remote = remoteNodeOf(cluster.nodes, instance);
   const link = remote && cluster.links.get(remote);
   return remote && link && [remote, link];
 }
 
-/** Adds the states of the members to a connection's sheet. Returns those that could own the node if they reached it. */
+/**
+ * Adds bans of members to a connection's sheet, by their states and by whether they reach the node. Returns the members
+ * that could own the node if they reached it.
+ */
 export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node, Link]): Node[] {
   const { nodes, distrusted } = board.cluster;
   const { connection, host, unreachedBy = [] } = link;
+
+  // Adds a ban only if it leaves a node.
   const avoid = (term: Term): void => {
     if (allowedNodes(sheet).some((node) => scoreOn(term, node) >= 0)) add(sheet, term);
   };
@@ -30,14 +36,17 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
   const constraints = sheet.terms.filter(({ why }) => isApart || why.kind !== "host");
   const possible = allowedNodes(sheetOf(nodes, constraints));
 
-  // A node that has no owner would be fenced before anybody has tried again.
+  // The members that do not reach the node are banned if it has a working owner. Otherwise they are only avoided,
+  // because a node without an owner would be fenced before anybody has tried again.
   const unreached = ban(membersAmong(nodes), { kind: "unreached", remote }, ({ id }) =>
     unreachedBy.includes(Number(id)),
   );
   const isOwned = connection.active.some(
     ({ node }) => node.presence === "online" && !distrusted.has(node) && scoreOn(unreached, node) === 0,
   );
-  // One whose services were left running is fenced only by a failed attempt, so it waits for a member's answer.
+
+  // A node whose services were left running is fenced only after a failed attempt. So it waits until a member reaches
+  // it.
   const isLeft = !host && connection.active.length === 0 && (remote.maintenance || link.isOwnerInMaintenance);
   if (isOwned || isLeft) add(sheet, unreached);
   else avoid(unreached);

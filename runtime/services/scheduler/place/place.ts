@@ -1,4 +1,8 @@
 // The placement stage: gives each instance a node and a role, greedily and in the order of dependencies.
+//
+// Each instance collects terms (scores with their sources) on a sheet: the fixed ones, those of the primaries that it
+// follows, and the preferences of its dependents. It then takes the node with the best total. ../README.md has an
+// example.
 
 import { amended } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -35,8 +39,9 @@ export function place(cluster: Cluster, holds: Holds = new Map()): Placement {
 }
 
 /**
- * In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans it. One that
- * runs is spared if a rival can keep off its node, or if it can follow the primary.
+ * Places every instance. One round suffices unless colocations form a cycle, in which some dependent has to be decided
+ * before its primary. If it then breaks the bond, the next round bans it from every node. A running dependent is first
+ * given a milder term: a rival that has come to its node is kept off, or it is guided to its primary.
  */
 function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const banned = new Map<Party, Term>();
@@ -55,7 +60,7 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
     const breaches = open.flatMap((bond) => offendersOf(board, bond, banned).map((follower) => ({ bond, follower })));
     if (breaches.length === 0) return board;
 
-    // Without the newcomers, the primary may stay with those that run.
+    // Deal first with the dependents that are new on their node. Without them, the primary may stay with the others.
     const newcomers = breaches.filter(({ follower }) => nodeOf(board, follower) !== currentNodeOf(follower));
     for (const { bond, follower } of newcomers.length > 0 ? newcomers : breaches) {
       const home = currentNodeOf(follower);
@@ -79,7 +84,10 @@ function followersOf({ dependent }: Bond): Instance[] {
   return "row" in dependent ? [dependent] : choosersOf(dependent).concat(behindFrozen(dependent));
 }
 
-/** Whoever has chosen a node that breaks the bond. A banned row has its node from one that is left without. */
+/**
+ * The dependents whose node breaks the bond. If a banned row has a node all the same, it has swapped with another row
+ * (`swapToStay`), and that row is the offender.
+ */
 function offendersOf(board: Board, bond: Bond, banned: ReadonlyMap<Party, Term>): Instance[] {
   const followers = followersOf(bond);
   const donor = followers.find((follower) => !banned.has(follower) && nodeOf(board, follower) === undefined);
@@ -96,7 +104,7 @@ function breaks(board: Board, dependent: Instance, bond: Bond, node = nodeOf(boa
   return totalOn(trial, node) < 0;
 }
 
-/** False if the bond cannot be followed yet. */
+/** Makes the dependents follow the bond's primary. Returns false if the primary is not placed yet. */
 function bind(board: Board, bond: Bond): boolean {
   const primaries = primaryNodes(board, bond);
   if (primaries === undefined) return false;

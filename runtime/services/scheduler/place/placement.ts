@@ -26,7 +26,7 @@ export interface Hold {
   readonly isEverywhere: boolean;
 }
 
-/** In the order in which they were found. */
+/** The holds of each instance, in the order in which they were found. */
 export type Holds<Step = Hold> = ReadonlyMap<Instance, readonly Step[]>;
 
 /** What makes one instance follow another. */
@@ -35,7 +35,7 @@ export type Attachment =
   /** `primary` is the previous member of its group, or the machine or container that it belongs to. */
   | { readonly kind: "group" | "host"; readonly primary: Instance };
 
-/** The premise of a term or a decision. It refers to the data, and explain/ words it. */
+/** The reason for a term or a decision. It refers to the data, and explain/ words it. */
 export type Source =
   | Attachment
   | { readonly kind: "location"; readonly location: Location }
@@ -90,21 +90,21 @@ export type Source =
 
 export type TieRule = "current" | "capacity" | "load" | "name";
 
-/** One contribution to the scores of all nodes. Instances share terms. */
+/** One contribution to the scores of the nodes, with its source. Instances share terms. */
 export interface Term {
   /** 0 where the term says nothing. */
   readonly scores: Scores;
   readonly why: Source;
 }
 
-/** A term that an earlier round of placement has led to. One for the promotion belongs to the lead of a row. */
+/** A term that a hold or an aversion adds to the fixed ones. One for the promotion belongs to the lead of a row. */
 export interface Limit {
   readonly instance: Instance;
   readonly isForPromotion: boolean;
   readonly term: Term;
 }
 
-/** The contest for the promoted role, for an instance that has a node. Only that node's scores count. */
+/** How an instance that has a node has fared in the choice of the promoted ones. Only that node's scores count. */
 export interface Promotion {
   readonly terms: readonly Term[];
   /** The score by which it was ranked. */
@@ -113,6 +113,7 @@ export interface Promotion {
   readonly why: Source;
 }
 
+/** The decision about one instance. */
 export interface Assignment {
   /** Absent if it is to run nowhere. A frozen instance keeps its node. */
   readonly node?: Node | undefined;
@@ -125,7 +126,7 @@ export interface Assignment {
   /** The tie-break that chose the node, or what left it without one. */
   readonly why: Source;
   readonly promotion?: Promotion | undefined;
-  /** For a connection that is free to move. */
+  /** For a connection that is free to move: the members that could run it. */
   readonly possibleOwners?: readonly Node[];
 }
 

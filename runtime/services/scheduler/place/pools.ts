@@ -1,4 +1,5 @@
-// Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
+// Placement of a pool, which is a clone or bundle. Each row is one copy or replica, and its lead instance chooses the
+// node. Running rows keep their nodes where they can, and the others are spread over the rest.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { hasFailed } from "../observe/queries.ts";
@@ -17,6 +18,7 @@ import { currentNodeOf, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sumOn, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
+/** The state of one pool's placement. */
 interface Spread {
   readonly board: Board;
   readonly service: Service;
@@ -43,6 +45,7 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
 
+  // During a rollout, the containers that can stay are settled first.
   for (const [lead, term] of rolloutTerms(board, leads)) {
     add(sheetFor(board, lead), term);
     const home = currentNodeOf(lead);
@@ -62,7 +65,7 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
 }
 
-/** Those that run on the row's node. */
+/** The instances that run on the row's node. Of a replica, only the container counts. */
 function membersOf(row: Row): readonly Instance[] {
   return row.instances[0]?.service.definition.kind === "bundle" ? leadsOf([row]) : row.instances;
 }
@@ -145,7 +148,10 @@ function addPoolTerms(board: Board, service: Service, leads: readonly Instance[]
   }
 }
 
-/** A row that cannot leave fills its node for those that can, also before its turn. */
+/**
+ * Bans the nodes that have as many rows as they may. A row that cannot leave its node counts there even before it is
+ * placed, but only against the rows that can move.
+ */
 function fullNodeBans(
   { board, service, perNode, pinned }: Spread,
   { row }: Instance,
@@ -177,7 +183,10 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
   }
 }
 
-/** By `Node.index`. With collocated=false, they differ from the counts of the rows. */
+/**
+ * The placed copies of one member of a cloned group, by `Node.index`. With collocated=false, they differ from the
+ * counts of the rows.
+ */
 function copyCounts(board: Board, member: Instance): number[] {
   const position = member.row.instances.indexOf(member);
   const counts = board.cluster.nodes.map(() => 0);
@@ -188,6 +197,7 @@ function copyCounts(board: Board, member: Instance): number[] {
   return counts;
 }
 
+/** Makes the instance follow its mandatory primaries within its own row. */
 function followRow(board: Board, instance: Instance): void {
   for (const bond of board.bonds.byDependent.get(instance) ?? []) {
     const isInternal = "row" in bond.primary && bond.primary.row === instance.row;
@@ -213,7 +223,7 @@ function completeReplica(board: Board, container: Instance): void {
   }
 }
 
-/** A replica's content runs on its guest node or not at all. */
+/** The terms that bind a part of a replica to its container. The content runs on its guest node or not at all. */
 function replicaLimits(board: Board, container: Instance, instance: Instance): Term[] {
   const { nodes, links } = board.cluster;
   const host = nodeOf(board, container);

@@ -18,7 +18,7 @@ export function promotionScoreOf(board: Board, lead: Instance, node: Node): numb
   return total;
 }
 
-/** Draws an instance to the nodes where it could be promoted. */
+/** The term that draws an instance to the nodes where it could be promoted. */
 export function promotionAppeal(board: Board, lead: Instance): Term {
   const sheet = sheetFor(board, lead);
   // Where another copy runs, the score is that copy's.
@@ -50,7 +50,10 @@ function memberScore(board: Board, instance: Instance, node: Node): number | und
   return text === undefined || !isCredible(instance, node) ? undefined : (parseScore(text) ?? 0);
 }
 
-/** A score may be stale until the resource has been probed on the node. At the very first start, there is no other. */
+/**
+ * Whether the node's promotion score counts. It may be stale until the resource has been probed there. If the instance
+ * has been seen on no node, as at the very first start, it counts anyway, because there is no other.
+ */
 function isCredible(instance: Instance, node: Node): boolean {
   const isSeen = ({ facts }: Instance, where?: Node) =>
     facts.some((fact) => (where ?? fact.node) === fact.node && (fact.known || fact.role !== "Stopped"));

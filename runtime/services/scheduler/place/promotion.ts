@@ -24,11 +24,13 @@ interface Candidate {
   readonly host: Node;
   /** What decides whether it may be promoted. */
   readonly terms: readonly Term[];
+  /** The sum of `terms`. A negative one rules the promotion out. */
   readonly fitness: number;
   /** Its agent has given it a promotion score that is not negative. */
   readonly isOffered: boolean;
 }
 
+/** Ranks the rows that have a node, and gives the best the promoted role, within promoted-max and promoted-node-max. */
 export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
   const placed = leadsOf(service.rows)
     .map((lead) => candidateOf(board, lead))
@@ -48,6 +50,7 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   // A group is no candidate without its first member, but a frozen one behind that may still be promoted.
   const partial = service.rows.filter((row) => nodeOf(board, leadOf(row)) === undefined);
   let promoted = partial.filter((row) => row.instances.some((member) => member.frozen && isPromoted(member))).length;
+
   const verdictOn = (candidate: Candidate): Source => {
     const { lead, members, host } = candidate;
     if (members.some(({ frozen }) => frozen !== undefined)) return { kind: "frozen", instance: lead };
@@ -113,8 +116,8 @@ function candidateOf(board: Board, lead: Instance): Candidate | undefined {
 }
 
 /**
- * A move stays in force while its node is away. On the node's return, it would promote a replica that has not caught
- * up. So it counts only for an instance that qualifies without it.
+ * Drops the location that `resource move` has made, if the candidate qualifies only through it. That location stays in
+ * force while its node is away, and on the node's return it would promote a replica that has not caught up.
  */
 function withoutPrematureMove(candidate: Candidate): Candidate {
   if (candidate.isOffered || candidate.fitness < 0 || candidate.members.some(isPromoted)) return candidate;
@@ -126,7 +129,8 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 }
 
 /**
- * `node` is where the row's members run. For the promoted role, a preference names a replica's guest node; a ban may name its host.
+ * The row's fixed terms for the promoted role, as scores on `host`. For a replica, `host` runs the container and `node`
+ * is the guest node: a preference must name the guest, but a ban may name either.
  */
 function fixedPromotionTerms({ fixed }: Board, lead: Instance, host: Node, node: Node): Term[] {
   return (fixed.promotionTerms.get(lead) ?? []).map((term) => {

@@ -1,4 +1,5 @@
-// The parts of a row: which instance chooses its node, and which ones take a role.
+// Questions about a row (the instances that are placed together): which of them chooses the node, and which take a
+// role.
 
 import { flat, flatMap } from "../../../kernel/objects.ts";
 import { groupOf } from "../compile/accidents.ts";
@@ -31,12 +32,15 @@ export function choosersOf(service: Service): readonly Instance[] {
   return groupOf(service)?.colocated === false ? instancesIn(service) : leadsOf(service.rows);
 }
 
-/** The same for a constraint's subject that is no clone or bundle as a whole. */
+/** The instances that choose a node within a constraint's subject, unless that is a whole clone or bundle. */
 export function choosersIn({ service, rows }: Subject): Instance[] {
   return groupOf(service)?.colocated === false ? flat(rows) : flatMap(rows, (row) => row.slice(0, 1));
 }
 
-/** The members of a group that follow a frozen one. That ignores the group's bans, so they need them too. */
+/**
+ * The members of a group that directly follow a frozen one. A frozen member ignores the group's bans, so it cannot pass
+ * them on, and these members need the bans themselves.
+ */
 export function behindFrozen(service: Service): Instance[] {
   const rows = groupOf(service)?.colocated === true ? service.rows : [];
   return flatMap(rows, ({ instances }) => instances.filter((_, index) => index > 0 && instances[index - 1]?.frozen));
@@ -47,6 +51,7 @@ export function coreOf({ instances }: Row): readonly Instance[] {
   return instances.filter(({ primitive }) => primitive.implicit === undefined);
 }
 
+/** Whether the party is a bundle's content: the primitive that runs inside a container. */
 export function isContent(party: Party): boolean {
   return "row" in party && party.service.definition.kind === "bundle" && party.primitive.implicit === undefined;
 }

@@ -1,4 +1,5 @@
-// Score sheets: lists of terms with their running sums.
+// Terms and sheets. A term is one contribution to the scores of the nodes, such as that of a location constraint. A
+// sheet is the list of an instance's terms, with their running total for each node.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import type { Node } from "../observe/state.ts";
@@ -32,6 +33,7 @@ export function termOn(why: Source, node: Node, score: number): Term {
 }
 
 export function sheetOf(nodes: readonly Node[], terms: readonly Term[]): Sheet {
+  // Keep totals only for the nodes that the most restrictive term allows.
   let listed = nodes;
   for (const { scores } of terms)
     if (scores.others <= -INFINITY && scores.listed.length < listed.length) listed = scores.listed;

@@ -13,7 +13,9 @@ import type { Term } from "./placement.ts";
 import { currentNodeOf, homeOf } from "./rows.ts";
 import { add, copyOf, isMandatory, type Sheet, sumOn, totalOn } from "./terms.ts";
 
-/** The instance's scores under the limits, with its advisory bonds and its dependents' preferences. */
+/**
+ * A trial sheet for the instance: a copy of its own, with `limits`, its advisory bonds and its dependents' preferences.
+ */
 export function weigh(board: Board, instance: Instance, limits: readonly Term[]): Sheet {
   const sheet = copyOf(sheetFor(board, instance));
   const bonds = bondsAt(board.bonds.byDependent, instance);
@@ -39,6 +41,7 @@ function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term
   return board.cluster.nodes.every((node) => closureOf(board, node) !== undefined || sumOn(terms, node) < 0);
 }
 
+/** Binds a copy of an interleaved clone to one copy of its primary. */
 function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void {
   const partner = partnerNode(board, sheet, instance, bond);
   if (partner === undefined) return;
@@ -47,7 +50,9 @@ function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void 
   else advise(board, sheet, bondTerm(board, bond, [partner], [bond.score, 0]));
 }
 
-/** Its current node if the primary is there, and otherwise the best of the primary's nodes. */
+/**
+ * The node of that copy: the instance's current node if the primary is there, or else the best of the primary's nodes.
+ */
 function partnerNode(board: Board, sheet: Sheet, instance: Instance, bond: Bond): Node | undefined {
   const primaries = primaryNodes(board, bond) ?? [];
   const current = primaries.find((node) => node === currentNodeOf(instance));

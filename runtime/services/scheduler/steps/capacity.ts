@@ -1,4 +1,5 @@
-// Placement hands out the capacity of what it sends away. If that cannot leave, the newcomers have to wait.
+// Blocks the starts that would overfill a node. Placement counts on the capacity of the instances that it moves away.
+// If one of those cannot stop, the instances that were to take its room have to wait.
 
 import { append } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";

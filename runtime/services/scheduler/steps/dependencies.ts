@@ -14,7 +14,10 @@ import { ordered } from "./orderings.ts";
 import type { Situation } from "./situation.ts";
 import type { Tie } from "./step.ts";
 
-/** Unless an instance `mayStay` where it should go down, the orderings that only pass this on are left out. */
+/**
+ * All dependencies between instances. `mayStay`: some instance may be unable to stop or be demoted. Without that, the
+ * dependencies that only pass such an obstacle on are left out, which saves time.
+ */
 export function dependenciesOf(situation: Situation, mayStay: boolean): Dependency[] {
   const { cluster, goals } = situation;
   return flatMap(cluster.services, sequences).concat(
@@ -32,6 +35,7 @@ function sequences(service: Service): Dependency[] {
   return pairs.map(({ first, next }) => between("sequence", { kind: "group" }, [first], [next]));
 }
 
+/** The dependencies on machines, containers, and the connections to remote and guest nodes. */
 function hosting({ cluster, goals, fences }: Situation): Dependency[] {
   const found: Dependency[] = [];
   const add = (kind: DependencyKind, tie: "host" | "connection", first: Instance | undefined, then: Instance) => {
@@ -60,18 +64,24 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
   return found;
 }
 
-/** What a failure has blocked is no reason to reconnect, but does not prevent that for others on its node. */
+/**
+ * Whether the node must be reconnected for the instance. One that a failure has blocked is no reason to reconnect,
+ * unless another instance on the node needs that.
+ */
 function needsConnection({ instances }: Cluster, instance: Instance, node: Node): boolean {
   const isRecoverable = (other: Instance) => other.frozen !== "failed" && isActiveOn(other, node);
   return isRecoverable(instance) || instances.some(isRecoverable);
 }
 
-/** Only its copy on another node cannot be stopped, which is no reason to keep this node connected. */
+/** Whether only a copy on another node cannot be stopped. That is no reason to keep this node connected. */
 function isStuckElsewhere({ active }: Instance, node: Node, fences: Fences): boolean {
   return unreachable(node, fences) === undefined && active.some((fact) => unreachable(fact.node, fences) !== undefined);
 }
 
-/** Placement has dealt with a primary that has no node. What remains is one that has a node, but cannot start there. */
+/**
+ * The dependencies of a mandatory colocation. Placement has dealt with a primary that has no node. What remains is a
+ * primary that has a node, but cannot start there.
+ */
 function colocated(colocation: Colocation, goals: Goals): Dependency[] {
   if (colocation.score < INFINITY) return [];
 
@@ -104,6 +114,7 @@ function perNode(whole: Dependency, goals: Goals): Dependency[] {
   });
 }
 
+/** A new primary depends on the demotion of the old ones. */
 function succession(service: Service, goals: Goals): Dependency[] {
   if (service.pool?.promotable !== true) return [];
 

@@ -8,7 +8,7 @@ import type { Fact, Instance, Node } from "../observe/state.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
 
-/** Blocked fences included. */
+/** The fence of each node that needs one, even if it is blocked. */
 export type Fences = ReadonlyMap<Node, NodeStep>;
 
 const UNTOUCHED: ReadonlySet<Instance["frozen"]> = new Set(["maintenance", "node-maintenance", "unmanaged"]);
@@ -16,7 +16,7 @@ const UNTOUCHED: ReadonlySet<Instance["frozen"]> = new Set(["maintenance", "node
 export function fencesOf(cluster: Cluster, goals: Goals): Fences {
   const fences = new Map<Node, NodeStep>();
 
-  // A guest shares the fate of its host's node, which may be a remote one.
+  // Members come first and guests last, because a guest shares the fate of its host's node, which may be a remote one.
   for (const kind of ["member", "remote", "guest"]) {
     for (const node of cluster.nodes) {
       const why = node.kind === kind ? fenceCause(cluster, node, goals, fences) : undefined;
@@ -32,7 +32,10 @@ export function fencesOf(cluster: Cluster, goals: Goals): Fences {
   return fences;
 }
 
-/** The fence has no other cause than a missing key. A guest whose machine stops anyway is fenced by that. */
+/**
+ * Whether the fence has no other cause than that the cluster lacks the node's key. Such a fence is blocked. That does
+ * not apply to a guest whose machine stops anyway, which fences it.
+ */
 function isOnlyForKey(cluster: Cluster, { node, why }: NodeStep, goals: Goals, fences: Fences): boolean {
   const { lacksKey, host } = cluster.links.get(node) ?? {};
   const cause = why.kind === "distrust" ? why.distrust.kind : why.kind;
@@ -70,9 +73,11 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   const isClean = node.fenced || isNew;
   const residents = cluster.instances.filter((instance) => isActiveOn(instance, node));
   if (isClean && residents.length === 0) return false;
+
+  // Nothing is known of a node without a state, so startup-fencing decides.
   if (node.state === undefined && (startupFencing || cluster.links.get(node)?.isLost)) return startupFencing;
   if (connection.frozen !== undefined) return false;
-  // Nothing is to be stopped or recovered there.
+  // Nothing is to be stopped or recovered on a disconnected node in maintenance.
   if (node.maintenance && connection.active.length === 0) return false;
   if (connection.active.some((fact) => fact.failed !== undefined)) return true;
 
@@ -85,6 +90,7 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   return isUnknown || !residents.every(isLeftAlone);
 }
 
+/** Why a member or remote node cannot be fenced. Undefined if it can. */
 function obstacle(cluster: Cluster, node: Node): Premise | undefined {
   const { fencingEnabled, fenceRemoteWithoutQuorum } = cluster.definitions.properties;
   if (!fencingEnabled) return { kind: "fencing-disabled" };
@@ -101,6 +107,7 @@ function obstacle(cluster: Cluster, node: Node): Premise | undefined {
   return isOwn ? undefined : { kind: "no-quorum" };
 }
 
+/** Why a guest cannot be fenced by the stop of its machine or container. Undefined if it can. */
 function hostObstacle(cluster: Cluster, guest: Node, fences: Fences): Premise | undefined {
   const { host, connection } = cluster.links.get(guest) ?? {};
   if (host === undefined || connection === undefined) return undefined;

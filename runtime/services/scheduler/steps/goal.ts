@@ -47,6 +47,7 @@ function goalOf(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep
   return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, held, imperative, migration };
 }
 
+/** The steps that the assignment demands because of a lost quorum or ticket. */
 function imperativeSteps(assignment: Assignment | undefined): readonly Verb[] {
   const isLoss = ({ why }: Pick<Term, "why">) => why.kind === "ticket" || why.kind === "no-quorum";
   if (assignment === undefined || assignment.role === "Promoted") return NONE;
@@ -60,7 +61,9 @@ export function isHeld({ held }: Goal, verb: Verb): boolean {
   return held.some(({ operation }) => operation === verb);
 }
 
-/** It is healthy, and keeps serving its dependents, because the step is held or it is not managed. */
+/**
+ * Whether the instance stays healthy and keeps serving its dependents, because the step is held or it is not managed.
+ */
 export function survives(goal: Goal, verb: "stop" | "demote"): boolean {
   const { instance, held, copies } = goal;
   if (instance.frozen === undefined && !isHeld(goal, verb)) return false;
@@ -87,6 +90,7 @@ function isOnUnfitNode({ links, distrusted }: Cluster, { active, primitive }: In
   return primitive.settings.allowMigrate && active.some(isUnfit);
 }
 
+/** The live migration to the target, or the rest of one. Undefined if the instance has to stop and start instead. */
 function migrationTo(instance: Instance, target: Node): Goal["migration"] {
   const { active, frozen, primitive, migrations } = instance;
   if (!primitive.settings.allowMigrate || frozen !== undefined || !active.every(isMovable)) return undefined;
@@ -101,7 +105,8 @@ function migrationTo(instance: Instance, target: Node): Goal["migration"] {
   const source = active.length === 1 ? active[0]?.node : undefined;
   if (source === undefined || source === target) return undefined;
 
-  // decide/deferred.ts holds such a migration, but a shutdown cannot wait for the operator.
+  // After a failed migration, decide/deferred.ts holds the next one until a cleanup. But a node's shutdown cannot wait
+  // for the operator, so the instance then stops and starts.
   const isCold = mustNotMigrate(instance, target) ? source.leaving : migrations.length > 0;
   return isCold ? undefined : { source, target, halfDone: false };
 }
@@ -120,9 +125,7 @@ export function isActive({ instance }: Goal): boolean {
   return instance.active.length > 0;
 }
 
-/**
- * A failure, a second copy or a lost ticket keeps the cluster from acting on it, so that nothing can rely on its state.
- */
+/** Whether a failure, a second copy or a lost ticket has frozen the instance, so that nothing can rely on its state. */
 export function isStuck({ frozen }: Instance): boolean {
   return frozen === "failed" || frozen === "multiple-active" || frozen === "ticket";
 }

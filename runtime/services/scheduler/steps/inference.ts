@@ -1,5 +1,5 @@
-// Applies the rules until no claim is added. Each claim is visited once, so the time is linear in the size of the
-// dependencies.
+// Derives all claims (such as "web must stop", see step.ts) from the seeds, by applying the rules until none is added.
+// Each claim is visited once, so the time is linear in the size of the dependencies.
 
 import { append, flat, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
@@ -11,7 +11,10 @@ import { type Claim, type Ground, linkCounter, type Premise } from "./step.ts";
 /** Why the claim holds for the instance, if it does. */
 export type Claims = (instance: Instance, claim: Claim) => Premise | undefined;
 
-/** A rule that waits on one dependency, until more than `spare` rows have the claim. */
+/**
+ * A rule that waits on one dependency. It fires when more than `spare` rows have the claim. With three copies and
+ * clone-min=2, one row is spare, and the second "no start" blocks the dependents.
+ */
 interface Trigger {
   readonly rule: DependencyRule;
   readonly dependency: Dependency;
@@ -48,6 +51,7 @@ class Inference {
   readonly #watches = new Map<Instance, Watch[]>();
   /** First in, first out, so that each claim keeps its shortest derivation. */
   readonly #worklist: Ground[] = [];
+  /** Counts the links of a premise that stem from a lost quorum or ticket. */
   readonly #losses = linkCounter(
     (link) => link.kind === "placement" && this.#goals(link.instance).imperative.length > 0,
   );
@@ -89,6 +93,7 @@ class Inference {
     }
   }
 
+  /** Applies the rules about one instance to a new claim. */
   #applyWithin({ instance, claim: added }: Ground): void {
     for (const { rule } of RULES_BY_CLAIM.get(added) ?? NONE) {
       const claim = rule.when[0] ?? added;
@@ -100,6 +105,7 @@ class Inference {
     }
   }
 
+  /** Counts a new claim for the dependencies that watch its instance, and fires those that have no row to spare. */
   #applyAcross({ instance, claim, premise }: Ground): void {
     for (const watch of this.#watches.get(instance) ?? NONE) {
       const { trigger } = watch;

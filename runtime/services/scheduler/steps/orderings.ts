@@ -1,4 +1,5 @@
-// Lowers a mandatory ordering to dependencies between the instances that it concerns.
+// Lowers a mandatory ordering to dependencies between the instances that it concerns. For "order db then web", db is
+// the base, which lies beneath, and web is its user.
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -9,6 +10,7 @@ import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
 import { outlivesFences, type Situation } from "./situation.ts";
 
+/** The dependencies of one ordering. `dependenciesOf` explains `mayStay`. */
 export function ordered(situation: Situation, ordering: Ordering, mayStay: boolean): Dependency[] {
   const { first, kind, direction, minimum } = ordering;
   if (kind !== "mandatory" || (direction === "inverse" && minimum === undefined && !mayStay)) return [];
@@ -23,7 +25,10 @@ export function ordered(situation: Situation, ordering: Ordering, mayStay: boole
   return mayStay ? flat([beneath(situation, ordering), found]) : found;
 }
 
-/** Of a clone or bundle, only the copy on its own node lies beneath a dependent. */
+/**
+ * Keeps a base from starting beneath a running user that cannot stop, and so could not restart after it. Of a clone or
+ * bundle, only the copy on the user's own node lies beneath it.
+ */
 function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   const { first, then, direction, minimum } = ordering;
   const event = first[0];
@@ -34,7 +39,8 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   const isUp = !isPool(event) && flat(event.subject.rows).every((base) => outlivesFences(situation, base));
   if (users.length === 0 || isUp) return [];
 
-  // A fence erases the history, so while a node is down, any start may be a failover that other users wait for.
+  // While a node is down, the start of the base may be a failover that other users wait for: a fence erases the history
+  // that would tell. It is then held back only if the two are colocated.
   const { nodes, colocations } = situation.cluster;
   const ends = [event.subject.service, then.subject.service];
   const joins = ({ score, dependent, primary }: Colocation) =>
@@ -49,6 +55,7 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   });
 }
 
+/** The dependencies of an ordering on `rows`, which are the instances that take part in its first event. */
 function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction: Ordering["direction"]): Dependency[] {
   const { first, then, minimum } = ordering;
   const event = first[0];
@@ -95,7 +102,10 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents), ...vacating];
 }
 
-/** Each copy depends only on its peers on the same machine. Only a symmetrical ordering insists that there is one. */
+/**
+ * For interleaved clones: each copy depends only on its peers on the same machine. Only a symmetrical ordering insists
+ * that there is one.
+ */
 function interleaved(situation: Situation, whole: Dependency, then: Event, isSymmetrical: boolean): Dependency[] {
   const peers = groupBy(whole.first, (row) => machineOf(situation, row));
   return flatMap(rowsOf(then), (row): Dependency[] => {
@@ -112,7 +122,7 @@ function interleaved(situation: Situation, whole: Dependency, then: Event, isSym
   });
 }
 
-/** On the way down, each copy waits for its users on the node where it runs now. */
+/** For the stops of interleaved clones: each copy waits for its users on the node where it runs now. */
 function stacked(whole: Dependency, direction: Ordering["direction"]): Dependency[] {
   if (direction !== "inverse") return [];
 
@@ -142,7 +152,9 @@ function rowsOf({ subject, verb }: Event): Rows {
   return subject.rows.map((row) => row.filter(takesPart));
 }
 
-/** Only what is active can go down. A replica counts as started once its container is. */
+/**
+ * The instances whose step is waited for. Only active ones can go down. A replica has started once its container has.
+ */
 function awaitedRows(event: Event): Rows {
   const rows = rowsOf(event);
   if (goesDown(event)) return restrict(rows, ({ active }) => active.length > 0);

@@ -1,4 +1,4 @@
-// Turns the claims about an instance into its steps.
+// Turns the claims about an instance, such as "stop" and "no start", into its path: the steps that it takes, in order.
 
 import { flat } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
@@ -36,6 +36,7 @@ function roleSteps(goal: Goal, claims: Claims, operation: Verb): RoleStep[] {
   return [{ kind: "role", operation, instance, node, why, implied, blocked }];
 }
 
+/** The stops that clean up after an unfinished migration, on a node where the instance does not count as active. */
 function leftoverStops({ instance }: Goal, fences: Fences): RoleStep[] {
   if (instance.frozen !== undefined || instance.migrations.length === 0) return [];
 
@@ -86,8 +87,9 @@ function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
 }
 
 /**
- * A deleted clone is one instance on many nodes, and all are demoted with its primary. A replica's failed demotion is
- * not repeated: it could abort every plan before the primary's turn.
+ * The copies that a demotion runs on. A deleted clone is one instance on many nodes, and all are demoted with its
+ * primary. The failed demotion of an unpromoted copy is not repeated: it could abort every plan before the primary's
+ * turn.
  */
 function copiesToDemote({ active }: Instance): readonly Fact[] {
   return active.filter(({ role, failed }) => role === "Promoted" || failed?.failure.operation !== "demote");
@@ -115,7 +117,7 @@ function expectedCopy({ instance, node }: Goal, claims: Claims): Fact | undefine
   return instance.active.find((fact) => fact.node === node && fact.changed === undefined);
 }
 
-/** Where the steps that can run leave the instance. */
+/** The path of these steps, with the node and role in which those that can run leave the instance. */
 export function pathAlong(instance: Instance, steps: readonly RoleStep[]): Path {
   const fact = instance.active[0];
   if (steps.length === 0) return { steps, node: fact?.node, role: fact?.role ?? "Stopped" };

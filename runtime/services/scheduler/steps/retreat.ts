@@ -1,5 +1,6 @@
-// Extends the steps that a lost quorum or ticket demands to all that they wait for. So a stack goes down in order, as
-// far as it can, and no storage is taken from a database that could have stopped.
+// A lost quorum or ticket makes a stop or demotion imperative: it waits for no dependent that cannot stop. This file
+// extends that to all the steps that it waits for. So a stack goes down in order as far as it can, and no storage is
+// taken from a database that could have stopped.
 
 import { append, flat } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
@@ -8,8 +9,10 @@ import type { Dependency } from "./dependency.ts";
 import { type Goal, type Goals, isActive } from "./goal.ts";
 import type { Situation } from "./situation.ts";
 
+/** The dependencies whose dependents stop before `first` does. */
 const NESTING: readonly Dependency["kind"][] = ["sequence", "hosted", "reached", "addressed"];
 
+/** The goals, with the imperative steps extended. */
 export function withRetreat({ cluster, goals }: Situation, dependencies: readonly Dependency[]): Goals {
   const retreating = cluster.instances.map(goals).filter((goal) => goal.imperative.length > 0 && isActive(goal));
   if (retreating.length === 0) return goals;

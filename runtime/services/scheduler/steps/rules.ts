@@ -1,4 +1,6 @@
-// The rules that force and block steps. Each only adds a claim, so their order does not change the result.
+// The rules that force and block steps. Each derives one claim from others; step.ts explains the claims. For example,
+// "cannot-run" says that an instance with the claim "no start" also has "stop". A rule only adds a claim, so the order
+// of the rules does not change the result.
 
 import type { Dependency, DependencyKind } from "./dependency.ts";
 import { type Goal, isActive, isHeld, survives } from "./goal.ts";
@@ -111,14 +113,15 @@ const DENIALS = {
   promote: { "no step": "no promote", "no new step": "no new promote" },
 } as const;
 
+/** The claim that a pattern stands for on one side of a dependency: "no step" with "start" is "no start". */
 export function claimOf(pattern: Pattern, verb: Dependency["firstVerb"]): Claim {
   if (pattern === "step") return verb;
   return pattern === "no step" || pattern === "no new step" ? DENIALS[verb][pattern] : pattern;
 }
 
 /**
- * Only a step that the instance can take is ever needed: one that leaves its present role, or leads to its assigned
- * one.
+ * Whether the instance can have the claim. It can need only a step that leaves its present role, or leads to its
+ * assigned one. So "start-again" gives no start to an instance without a node.
  */
 export function admits(goal: Goal, claim: Claim): boolean {
   const isFree = isManaged(goal);
@@ -136,12 +139,17 @@ export function admits(goal: Goal, claim: Claim): boolean {
   }
 }
 
-/** What is left of a claim that comes along a dependency. `isLoss`: it stems from a lost quorum or ticket. */
+/**
+ * The claim that an instance takes from one that arrives along a dependency: the same, a weaker one, or none. `isLoss`
+ * tells whether the claim stems from a lost quorum or ticket.
+ */
 export function received(goal: Goal, claim: Claim, { kind }: Dependency, isLoss: () => boolean): Claim | undefined {
+  // Nothing but a missing connection blocks a step that a lost quorum or ticket demands.
   if (kind !== "cut-off" && goal.imperative.some((verb) => claim.endsWith(` ${verb}`))) return undefined;
   if (kind === "hosted" || kind === "connected" || (claim !== "no start" && claim !== "no promote")) return claim;
 
-  // The loss of a ticket reaches all dependents, also those above one that stays.
+  // An instance that cannot go down keeps serving its dependents, so it takes only "no restart". But the loss of a
+  // ticket or of quorum reaches all dependents, also those above one that stays.
   if (!survives(goal, claim === "no start" ? "stop" : "demote") || isLoss()) return claim;
   return claim === "no start" ? "no restart" : undefined;
 }

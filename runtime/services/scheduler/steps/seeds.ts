@@ -1,4 +1,5 @@
-// The claims that follow directly from the observed state and the placement. The rules derive all others from them.
+// The seeds: the claims (such as "web must stop", see step.ts) that follow directly from the observed state and the
+// placement. The rules derive all other claims from them.
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { mayRunServices } from "../../../model/records/remote-access.ts";
@@ -77,7 +78,7 @@ function strandedMigrations({ instance }: Goal, note: Note): void {
       note("no new start", { kind: "unfinished-migration", instance, migration });
 }
 
-/** The obstacle explains more than the placement that follows from it. */
+/** The claims of held steps. They precede those of the placement, because the obstacle explains more. */
 function holds(goal: Goal, note: Note): void {
   const { held, node, role } = goal;
   for (const { operation, blocked } of held) {
@@ -180,7 +181,9 @@ function heldSurplus({ cluster, goals }: Situation): Ground[] {
   });
 }
 
-/** An orphan that cannot be stopped now runs on, so its successor would be a second copy. */
+/**
+ * An orphan that cannot be stopped keeps running. Its likely successors do not start, as they would be second copies.
+ */
 function stuckOrphans({ cluster, fences }: Situation): Ground[] {
   const isOutOfReach = ({ node }: Fact) => node.presence === "offline" && !fences.has(node);
   const stuck = cluster.instances.filter(
@@ -199,7 +202,10 @@ function stuckOrphans({ cluster, fences }: Situation): Ground[] {
   });
 }
 
-/** A copy may be the primary if no probe could read it, or if it waits for a fence: its demotion may have failed too. */
+/**
+ * Nothing is newly promoted while a copy may be the primary: no probe could read it, or it waits for a fence, and its
+ * demotion may have failed too.
+ */
 function unknownRoles({ cluster }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
     const hasUnknownRole = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
@@ -211,7 +217,7 @@ function unknownRoles({ cluster }: Situation): Ground[] {
   });
 }
 
-/** The resource may run, in any role, on a node whose probe cannot tell. */
+/** No copy is newly started or promoted while a probe cannot tell, since the resource may run there in any role. */
 function unknownStates({ cluster }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
     const fact = holder.facts.find(isUnknown);

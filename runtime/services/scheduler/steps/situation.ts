@@ -13,6 +13,7 @@ export interface Situation {
   readonly unfencings: ReadonlyMap<Node, NodeStep>;
 }
 
+/** Whether the instance is active on a node that needs no fence. */
 export function outlivesFences({ fences }: Situation, { active }: Instance): boolean {
   return active.some(({ node }) => !fences.has(node));
 }

@@ -6,14 +6,18 @@ import type { Distrust, Fact, Instance, Migration, Node } from "../observe/state
 import type { Assignment, Hold } from "../place/placement.ts";
 
 /**
- * What the rules can conclude about an instance. A bare verb says that the step is needed, and "no" that it cannot run.
- * "no start" and "no promote" also hold for an instance that is not placed in that role.
- * "no new" forbids the step only if it turns out to be needed, so that a role that is held stays in force.
- * "restart" is a stop followed by a start, on any node. "no restart": it runs on, although it could not start.
+ * A statement about an instance, from which its steps are read.
+ * - "stop", or another bare verb: the step is needed.
+ * - "no stop": the step cannot run. "no start" and "no promote" also mean that the instance cannot keep that role, and
+ *   hold for one that is not placed in it.
+ * - "no new start": the step cannot run if it turns out to be needed. An instance that has the role keeps it.
+ * - "restart": a stop is followed by a start, on any node.
+ * - "no restart": the instance keeps running, although it could not start.
+ * - "frozen": the instance is active, and the cluster must not touch it.
  */
 export type Claim = Verb | "restart" | "frozen" | `no ${Verb | "migrate" | "restart"}` | `no new ${Verb}`;
 
-/** What ties one instance to another. */
+/** The constraint or structure by which one instance depends on another. */
 export type Tie =
   | { readonly kind: "ordering"; readonly ordering: Ordering }
   | { readonly kind: "colocation"; readonly colocation: Colocation }
@@ -22,7 +26,7 @@ export type Tie =
   /** A resource and the machine or container in which it runs, or the connection to its remote or guest node. */
   | { readonly kind: "host" | "connection" };
 
-/** Why a step is needed, or cannot run. A derived fact refers to the fact that it follows from. */
+/** Why a claim holds, and so why a step is needed or cannot run. A derived premise refers to the one before it. */
 export type Premise =
   /** The instance's assignment: see its `why`, or that of its promotion. */
   | { readonly kind: "placement"; readonly instance: Instance }
@@ -76,6 +80,7 @@ export type Premise =
       readonly premise: Premise;
     };
 
+/** A claim about an instance, with its premise. */
 export interface Ground {
   readonly instance: Instance;
   readonly claim: Claim;
@@ -119,7 +124,7 @@ export interface RoleStep {
 
 export type BlockedStep = RoleStep & { readonly blocked: Premise };
 
-/** `wanted` is the assignment that needed the step. */
+/** A blocked step that later rounds plan around. `wanted` is the assignment that needed the step. */
 export type HeldStep = BlockedStep & Hold & { readonly wanted: Assignment };
 
 export interface NodeStep {

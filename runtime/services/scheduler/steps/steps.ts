@@ -31,7 +31,10 @@ export function deriveSteps(cluster: Cluster, placement: Placement, holds: Holds
   return stepsWith({ cluster, goals, fences }, placement, cluster.distrusted);
 }
 
-/** Each further round fences another guest, so the recursion ends. */
+/**
+ * Derives the steps under the known fences. If they strand a guest, it is fenced too, and the steps are derived again.
+ * Each further round fences another guest, so the recursion ends.
+ */
 function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, before: Cluster["distrusted"]): Steps {
   const { cluster, goals, fences } = known;
   const unfencings = unfencingsOf(cluster, goals, fences);
@@ -46,8 +49,8 @@ function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, b
 }
 
 /**
- * The ownerless guests whose resources no connection will reach: it gets no member, or would have to wait for the
- * restart of their host.
+ * The guests without an owner whose resources no connection will reach: the connection gets no member, or would have to
+ * wait for the restart of the guest's host.
  */
 function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings">, paths: readonly Path[]) {
   return [...cluster.links].flatMap(([node, { isOwnerless, connection, host }]): [Node, Distrust][] => {
@@ -62,7 +65,10 @@ function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings"
 /** The claims by which an instance holds up what it depends on. Most plans have none. */
 const STAYING: readonly Claim[] = ["no stop", "no demote", "frozen"];
 
-/** Starts over with all dependencies if the rules find that an instance stays. */
+/**
+ * The path of each instance. It first tries without the dependencies that matter only if an instance cannot go down,
+ * and starts over with them if the rules find such an instance.
+ */
 function pathsIn(situation: Situation, placement: Placement, isKnownToStay = false): Path[] {
   const { cluster, fences } = situation;
   let seeds = seedsOf(situation);

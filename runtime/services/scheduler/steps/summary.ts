@@ -55,6 +55,7 @@ function nodeAction(cluster: Cluster, step: NodeStep): PlannedAction {
   return { verb: `Fence (${action})`, subject, detail: "", ...effect, reason: nodeReason(step.why) };
 }
 
+/** The lines for one instance. Its steps are summed up in one word: a stop and a start on another node are a move. */
 function instanceActions(instance: Instance, path: Path, placement: Placement, dropped: Dropped): PlannedAction[] {
   const subject = instance.id;
   const ifBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);

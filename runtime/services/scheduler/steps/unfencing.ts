@@ -16,7 +16,10 @@ export function needsUnfencing({ primitive }: Instance): boolean {
   return primitive.isFenceDevice || primitive.settings.requires === "unfencing";
 }
 
-/** A node that registers again keeps its access, so its services run on. Only the devices are checked again. */
+/**
+ * Whether the instance must restart for the unfencing of its node. At the first unfencing, all that needs it must.
+ * After a device has changed, the node keeps its access, so only the devices restart.
+ */
 export function restartsFor(unfencing: NodeStep, instance: Instance): boolean {
   return isFirstUse(unfencing) ? needsUnfencing(instance) : instance.primitive.isFenceDevice;
 }

@@ -10,12 +10,13 @@ import { instancesIn, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { isContent, isInterchangeable } from "../place/rows.ts";
 
-/** One probe on each of the nodes would answer for all of `copies`. */
+/** A resource whose state is unknown on `nodes`. One probe on each would answer for all of `copies`. */
 interface Unknown {
   readonly copies: readonly Instance[];
   readonly nodes: readonly Node[];
 }
 
+/** The probes that are due on these nodes. */
 export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
   const { definitions, locations } = cluster;
   if (definitions.options.skipProbes === true || !definitions.properties.startupProbes) return [];
@@ -77,7 +78,10 @@ function historiesOf(service: Service): Iterable<readonly Instance[]> {
   return instances.map((instance) => [instance]);
 }
 
-/** By `Node.index`. Its cost must not grow with the number of nodes, because it runs for each resource. */
+/**
+ * The indexes of the nodes on which the state is known. It runs for each resource, so its cost must not grow with the
+ * number of nodes.
+ */
 function knownNodes(copies: readonly Instance[]): ReadonlySet<number> {
   const indexes = new Set<number>();
   for (const { facts } of copies) for (const { node, known } of facts) if (known) indexes.add(node.index);
@@ -96,7 +100,7 @@ function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: re
   return suitsKind(instance, node);
 }
 
-/** Guests do not nest. */
+/** Whether the instance can run on this kind of node. What provides a guest cannot run in another guest. */
 function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
   const { implicit, meta } = primitive;
   if (kind === "member") return true;

@@ -4,7 +4,10 @@ import { isAnonymous, lacksQuorum, requiresFencing } from "../observe/queries.ts
 import type { Node } from "../observe/state.ts";
 import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
-/** With requires=quorum or nothing, the administrator accepts that a copy may survive on a lost node. */
+/**
+ * Whether a copy on a lost node does not count. With requires=quorum or nothing, the administrator accepts that it may
+ * survive.
+ */
 function isWrittenOff({ cluster }: Course, unit: Unit, node: Node): boolean {
   return !requiresFencing(unit) && (cluster.distrusted.has(node) || node.presence === "offline");
 }
@@ -20,8 +23,8 @@ function runsInPartitionWithoutQuorum({ cluster }: Course, { before }: Unit): bo
 }
 
 /**
- * The copies of a clone move within such a partition. It ends with no more of them, so none takes over from the other
- * side.
+ * Whether a clone's copies only move within a partition without quorum. The partition ends with no more of them, so
+ * none takes over from the other side.
  */
 function isMoveWithoutQuorum({ cluster }: Course, unit: Unit): boolean {
   const count = (roles: Unit["after"]) => [...roles.keys()].filter(({ presence }) => presence === "online").length;
@@ -87,13 +90,13 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
       if (isRestartOfCopy(change) && (operation === "start" || unit.before.get(change.node) === "Promoted")) continue;
       if (node.presence === "offline" && isMoveWithoutQuorum(course, unit)) continue;
 
-      // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies
-      // in other guests are not a guest's to hold up.
+      // A member that has not reported on the resource may run it. A restart in place makes that no worse.
       const isUnknown =
         !unit.before.has(change.node) &&
         !runsInPartitionWithoutQuorum(course, unit) &&
         node.kind === "member" &&
         !unit.instances.some(({ facts }) => facts.some((fact) => fact.node === node));
+      // A pool's copy in an unclean guest does not hold up the copies on other nodes.
       const ranThere =
         unit.before.has(node) && (node.kind !== "guest" || change.node === node || unit.service.pool === undefined);
       if ((ranThere || isUnknown) && !course.isDownBefore(node, change))

@@ -1,5 +1,5 @@
-// The course of a plan as executors would take it. It is read from the real actions alone: what the planner says is
-// implied counts for nothing.
+// The course of a plan: where each resource is active before and after it, and the operations in between. The checks
+// work on this. It is read from the real actions alone, so a step that the planner marks as implied counts for nothing.
 
 import { append, flat } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -23,6 +23,7 @@ export interface Unit {
   readonly probes: Pick<Change, "id" | "node">[];
 }
 
+/** A real operation that changes a unit's role on a node, or reloads it. */
 export interface Change {
   /** The action's id. */
   readonly id: number;
@@ -119,6 +120,7 @@ export class Course {
     this.changes.push(change);
   }
 
+  /** Computes a unit's `after` from its `before`, the fences and its changes. */
   #play({ before, after, changes }: Unit): void {
     for (const [node, role] of before) if (!this.#isDown(node, () => true)) after.set(node, role);
     for (const change of changes) {
@@ -133,7 +135,10 @@ export class Course {
     return [...new Set(instances.map(({ index }) => this.#unitOf[index]))].filter((unit) => unit !== undefined);
   }
 
-  /** Of a bundle, the containers stand for the whole, and the content for its roles. */
+  /**
+   * The units that a constraint's subject covers. Of a bundle, these are the content if the constraint `concernsRole`
+   * (is about promotion), and otherwise the containers.
+   */
   unitsIn(subject: Subject, concernsRole: boolean): readonly Unit[] {
     const units = this.#unitsBySubject.get(subject) ?? this.unitsOf(flat(subject.rows));
     this.#unitsBySubject.set(subject, units);
@@ -156,7 +161,10 @@ export class Course {
     return unit.changes.some(ends) || this.isDownBefore(node, change);
   }
 
-  /** A guest goes down with its machine or container. */
+  /**
+   * Whether an action that `counts` takes the node down: its fence or, for a guest, the end of its machine or
+   * container.
+   */
   #isDown(node: Node, counts: (id: number) => boolean, depth = 0): boolean {
     if (this.#fences.get(node)?.some(counts) === true) return true;
 

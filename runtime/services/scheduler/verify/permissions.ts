@@ -8,7 +8,7 @@ function raisesRole(change: Change): boolean {
   return isArrival(change) || change.operation === "promote";
 }
 
-/** A remote or guest node may be connected by the same plan. */
+/** Objects to operations on members that cannot run them. Other nodes are exempt: the same plan may connect them. */
 export function* unreachableNodes({ cluster, changes }: Course): Iterable<Objection> {
   for (const change of changes) {
     const { node } = change;
@@ -38,6 +38,7 @@ export function* startsWithoutQuorum({ cluster, changes }: Course): Iterable<Obj
   }
 }
 
+/** The units that depend on a ticket that this site must not use. */
 export function ticketless(course: Course): Unit[] {
   return course.unitsOf(
     course.cluster.ticketDependencies.filter(isWithheld).flatMap(({ subject }) => subject.rows.flat()),

@@ -9,7 +9,7 @@ interface Lists {
   readonly entries: Int32Array;
 }
 
-/** One end of a search. */
+/** One of the two ends from which `precedes` searches. The queue holds the actions that it has reached. */
 interface Side {
   readonly edges: Lists;
   readonly queue: Int32Array;
@@ -20,9 +20,9 @@ interface Side {
 }
 
 export class Precedence {
-  /** In an order in which they can run. */
+  /** The actions that can run, each after its inputs. */
   readonly runnable: readonly Synapse[];
-  /** Those in a cycle or with a missing input, and all that waits for them. */
+  /** The actions that would wait forever: those in a cycle or with a missing input, and all that waits for them. */
   readonly stuck: readonly Synapse[];
   readonly #up: Side;
   readonly #down: Side;

@@ -1,5 +1,7 @@
 // The verifier: checks a finished graph against the observed state, and drops what is unsafe. It shares no decision
 // with the planner.
+//
+// README.md in this directory lists the checks. An "essential" action is one that is never dropped (`essentialsOf`).
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -103,7 +105,7 @@ function violationsIn(course: Course, essential: ReadonlySet<number>): Violation
   });
 }
 
-/** A migration that must not arrive must not leave either. */
+/** The operation to drop for an objection. A migration that must not arrive must not leave either. */
 function beginningOf(change: Change): Change {
   if (change.operation !== "migrate_from") return change;
   return change.unit.changes.find(({ operation }) => operation === "migrate_to") ?? change;
@@ -125,7 +127,10 @@ function dependentsOf(
   return lost;
 }
 
-/** A lost action that an essential one waits for becomes a barrier, which keeps the order among the essential ones. */
+/**
+ * The graph without the `lost` actions. One that an essential action waits for becomes a barrier instead, which keeps
+ * the order among the essential ones.
+ */
 function without(
   precedence: Precedence,
   synapses: readonly Synapse[],
@@ -145,7 +150,10 @@ function without(
   });
 }
 
-/** Only essential actions and barriers are stuck, so they stop waiting for each other and for what is missing. */
+/**
+ * For a graph in which only essential actions and barriers are stuck: removes their edges to each other and to what is
+ * missing, so that they can run.
+ */
 function released(synapses: readonly Synapse[], runnable: readonly Synapse[]): Synapse[] {
   const free = new Set(runnable.map(({ action }) => action.id));
   return synapses.map((synapse) => ({ ...synapse, inputs: synapse.inputs.filter((id) => free.has(id)) }));

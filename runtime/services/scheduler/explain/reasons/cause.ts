@@ -8,8 +8,8 @@ import { type Phrase, worded } from "./phrase.ts";
 type About = { readonly [Key in keyof Reason]?: (Key extends "node" ? Node : Reason[Key]) | undefined };
 
 /**
- * The codes are released, and listed in test/golden/explain/codes.ts. Only reasons with a phrase are merged across
- * nodes.
+ * Makes a reason. The codes are released, and listed in test/golden/explain/codes.ts. A reason can be merged with those
+ * of other nodes only if its text is a phrase (phrase.ts).
  */
 export function cause(code: string, text: string | Phrase, about: Omit<About, "code" | "text"> = {}): Reason {
   if (typeof text !== "string") return worded(cause(code, "", about), text);

@@ -24,7 +24,7 @@ export interface MetaOrigin {
   readonly element: string | undefined;
 }
 
-/** Searches the primitive, its ancestors, then the defaults. */
+/** Where a meta attribute is set. It searches the primitive, its ancestors, then the defaults. */
 export function metaOrigin(cluster: Cluster, { primitive, service }: Instance, name: string): MetaOrigin {
   const pairOf = (part: Element | undefined) =>
     pairIn(cluster, childrenNamed(part, "meta_attributes"), name, primitive.meta.get(name));
@@ -44,7 +44,7 @@ export function propertyElement(cluster: Cluster, name: string): string | undefi
     .find((id) => id !== undefined);
 }
 
-/** Searches permanent attributes, then transient ones. */
+/** The id of the nvpair that sets a node attribute. It searches permanent attributes, then transient ones. */
 export function nodeAttributeElement(cluster: Cluster, node: Node, name: string): string | undefined {
   const entry = childNamed(childNamed(cluster.definitions.configuration, "nodes"), "node", node.id);
   const sets = [...childrenNamed(entry, "instance_attributes"), ...transientSets(node.state)];

@@ -26,7 +26,7 @@ interface Citation {
 type Part = { readonly text: string } | Mention | Citation;
 export type Phrase = readonly Part[];
 
-/** Kept beside the reasons, whose members are the released output of `--json`. */
+/** The phrase of each reason. It is no member of the reason, because those are the released output of `--json`. */
 const phrases = new WeakMap<Reason, Phrase>();
 
 /** The tag of a template whose values may be phrases. */

@@ -30,7 +30,7 @@ function excludingTerm(assignment: Assignment, node: Node): Term | undefined {
   return plainest ?? against.find((term) => scoreOn(term, node) === worst);
 }
 
-/** Undefined if the instance may run on the node. */
+/** Why the instance may not run on the node. Undefined if it may. */
 export function whyExcluded(question: Question): Reason | undefined {
   const term = excludingTerm(assignmentOf(question.decisions, question.instance), question.node);
   return term && termReason(question, term);
@@ -58,7 +58,7 @@ export function whyNotHere(question: Question): Reason {
   return cause(code, `the scores are equal, but ${text}`, { node });
 }
 
-/** Never empty. */
+/** Why the instance has no node. There is at least one reason. */
 export function whyNowhere(decisions: Decisions, instance: Instance): Reason[] {
   const { nodes } = decisions.cluster;
   const { why } = assignmentOf(decisions, instance);
@@ -71,7 +71,7 @@ export function whyNowhere(decisions: Decisions, instance: Instance): Reason[] {
   return reasons.length > 0 ? reasons : [NO_NODE];
 }
 
-/** For the chosen node. Never empty. */
+/** Why the instance has `question.node`, its chosen node. There is at least one reason. */
 export function whyHere(question: Question): Reason[] {
   const { decisions, instance, node } = question;
   const assignment = assignmentOf(decisions, instance);
@@ -107,7 +107,7 @@ export function whyPromoted(question: Question): Reason | undefined {
   if (promotion === undefined) return undefined;
   if (decision.kind === "rest") return sourceReason(question, decision);
 
-  // The contest knows a bundle's content by the node of its container.
+  // For a bundle's content, the promotion terms are on the node of its container.
   const container = containerOf(instance.row);
   const node = (container && assignmentOf(decisions, container).node) ?? question.node;
   const reasonsOf = (terms: readonly Term[]) => terms.map((term) => termReason({ decisions, instance, node }, term));

@@ -1,4 +1,9 @@
-// Words the premise of a step: why it is needed, or why it cannot run. A derived premise becomes a chain of reasons.
+// Words the premise of a step: why it is needed, or why it cannot run.
+//
+// steps/ reasons in claims about instances, such as "stop" or "no start", and the premise is why a claim holds. It is a
+// root cause, such as a failure, or is derived from another claim. If that claim is about another instance, a tie names
+// the constraint or group that links the two. A derived premise becomes a chain of reasons, such as "db, on which it
+// depends, restarts", because "its monitor failed on n1".
 
 import { commandLine } from "../../../../model/command-line.ts";
 import { formatScore } from "../../../../model/values/score.ts";
@@ -21,7 +26,7 @@ import { frozenReasons, multipleActiveReason, noQuorumReason, propertyReason } f
 /** The longest chain of other resources that is followed. */
 const MAX_DEPTH = 6;
 
-/** What a premise is to explain. Node steps have no instance. */
+/** The claim that a premise is to explain, and its instance. The step of a node has neither. */
 export interface Conclusion {
   readonly decisions: Decisions;
   readonly instance?: Instance | undefined;
@@ -30,10 +35,11 @@ export interface Conclusion {
 }
 
 type Kind = Premise["kind"];
+/** The premises of one kind. */
 type Of<K extends Kind> = Premise & { readonly kind: K };
 type Context = Conclusion & { readonly cluster: Cluster };
 
-/** Never empty. */
+/** Explains a premise as a chain of reasons. There is at least one. */
 export function premiseReasons<K extends Kind>(conclusion: Conclusion, premise: Of<K>): Reason[] {
   const kind: K = premise.kind;
   return [PREMISES[kind]({ cluster: conclusion.decisions.cluster, ...conclusion }, premise)].flat();
@@ -111,6 +117,7 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
       : cause("unfencing", `${node.name} needs access to shared storage again: ${id} needs it there`, { node }),
 };
 
+/** Words the failure of `failed`, which is the instance in question or a resource that runs in it. */
 function recoveryReason({ decisions, instance }: Conclusion, failed: Instance, node: Node): Reason {
   if (instance !== undefined && instance !== failed)
     return cause("failed", `${failed.id}, which runs in it, failed`, { resource: failed.id });
@@ -132,6 +139,7 @@ function migrationReason({ id }: Instance, { kind, source, target }: Migration):
   return cause("migration-unfinished", text, { resource: id, node: leftover });
 }
 
+/** Words the lack of a prerequisite: a promotable one, enough copies, or a copy on the same node. */
 function missingReason(tie: Tie): Reason {
   if (tie.kind !== "ordering") return cause("no-partner", "a resource that it depends on does not run");
 
@@ -160,9 +168,12 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
   const { node, role, promotion } = assignmentOf(decisions, instance);
   const source = active.find((fact) => fact.node !== node)?.node;
   if (claim === "no promote" && service.pool?.promotable !== true) return [notPromotable(service)];
+
+  // It has no node.
   if (node === undefined)
     return source === undefined ? whyNowhere(decisions, instance) : [whyStopped({ decisions, instance, node: source })];
 
+  // It is to be promoted, or to move.
   const others = service.rows.flatMap((row) => (row === instance.row ? [] : row.instances));
   if (claim === "promote" && role === "Promoted") {
     const previous = others.find((other) => isPromoted(other) && assignmentOf(decisions, other).role !== "Promoted");
@@ -173,6 +184,7 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
   }
   if (source !== undefined && claim !== "no promote") return [whyMoved({ decisions, instance, node: source }, node)];
 
+  // It is not to be promoted, or is to start.
   const verdict = claim === "demote" || claim === "no promote" ? whyPromoted({ decisions, instance, node }) : undefined;
   const next = others.find((other) => assignmentOf(decisions, other).role === "Promoted");
   if (claim === "demote" && verdict?.code === "promoted-max" && next !== undefined)
@@ -187,6 +199,7 @@ function notRunning({ service, primitive }: Instance, node: Node): Reason {
   return cause("not-running", text, { resource: service.id, node });
 }
 
+/** Words a claim that follows from another. Only a link to another instance usually gets a reason of its own. */
 function derivedReasons(conclusion: Conclusion, derived: Of<"derived">): Reason[] {
   const { decisions, depth = 0 } = conclusion;
   const { tie, instance, claim, premise } = derived;
@@ -194,7 +207,7 @@ function derivedReasons(conclusion: Conclusion, derived: Of<"derived">): Reason[
     const reason = tieReason(conclusion, tie, derived);
     if (depth >= MAX_DEPTH) return [reason];
 
-    // The "it" of the deeper reasons is a part of what the reason names.
+    // The deeper reasons say "it" for the instance. If this reason names its group or clone instead, they name it.
     const prefix = reason.resource === instance.id ? "" : `${instance.id}: `;
     const because = premiseReasons({ decisions, instance, claim, depth: depth + 1 }, premise).map((inner) =>
       inner.resource === reason.resource && inner.code === "not-promotable"
@@ -204,6 +217,7 @@ function derivedReasons(conclusion: Conclusion, derived: Of<"derived">): Reason[
     return [{ ...reason, because }];
   }
 
+  // Within one instance, the only link worth stating is that it cannot start because it cannot stop.
   const because = premiseReasons({ decisions, instance, claim, depth }, premise);
   if (claim !== "no stop" || conclusion.claim !== "no start") return because;
   const names = instance.active.map(({ node }) => node.name).join(" and ");
@@ -243,6 +257,7 @@ function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { ins
   return cause(isBlocked ? "dependency-blocked" : "dependency", text, { resource: id, constraint });
 }
 
+/** How `other` relates to `subject`, which the text calls "it": "on which it depends (order db-then-web)". */
 function relationText(tie: Tie, subject: Instance | undefined, other: Instance): string {
   if (tie.kind === "ordering") {
     const { direction, first, origin } = tie.ordering;

@@ -47,7 +47,7 @@ export function multipleActiveReason(cluster: Cluster, instance: Instance): Reas
   return withElement(cause("multiple-active", text, { option: "multiple-active", resource: id }), element);
 }
 
-/** Why the cluster leaves an instance alone. Never empty. */
+/** Why the cluster leaves an instance alone. There is at least one reason. */
 export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   const { maintenance } = cluster.definitions.properties;
   if (isHalted(cluster)) {

@@ -1,4 +1,5 @@
-// Words the source of a score term or of a placement decision.
+// Words the source of a term (one contribution to an instance's scores) or of a placement decision. `SOURCES` has one
+// entry for each kind of `Source` in place/placement.ts.
 
 import { fencingLossText } from "../../../../model/records/unfenceable.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
@@ -36,7 +37,7 @@ export function termReason(question: Question, term: Term): Reason {
   return sourceReason(question, term.why, scoreOn(term, question.node));
 }
 
-/** `score` is what the source adds on the node. */
+/** Words one source for the node in question. `score` is what the source adds on that node. */
 export function sourceReason<K extends Kind>(question: Question, source: Of<K>, score = 0): Reason {
   const { decisions, instance, node } = question;
   const context = { decisions, cluster: decisions.cluster, instance, service: instance.service, node, score };
@@ -255,7 +256,7 @@ export const TIE_BREAKS: Readonly<Record<TieRule, (winner: Node) => Reason>> = {
   name: ({ name }) => cause("tie-name", `${name} comes first by its name`),
 };
 
-/** For the chosen node. */
+/** Why the chosen node has won against the others with its score. */
 function tieReason({ decisions, cluster, instance, node }: Context, { rule }: Of<"tie">): Reason {
   const own = assignmentOf(decisions, instance);
   const rivals = cluster.nodes.filter((other) => other !== node && scoreOn(own, other) === scoreOn(own, node));

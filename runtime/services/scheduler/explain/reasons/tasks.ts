@@ -15,6 +15,7 @@ import { frozenReasons, removedReason } from "./settings.ts";
 const PROBE = cause("probe", "it is not known yet whether it runs there");
 const NOTIFY = cause("notify", "another instance changes (notify=true)");
 
+/** The claim that each operation fulfils. */
 const CLAIMS = {
   start: "start",
   stop: "stop",
@@ -25,7 +26,7 @@ const CLAIMS = {
   "reload-agent": "start",
 } as const satisfies Record<RoleStep["operation"], Claim>;
 
-/** Undefined for a task that only orders or records. */
+/** Why a task is in the plan. Undefined for a task that only orders or records. */
 export function taskReason(decisions: Decisions, task: Task): Reason | undefined {
   if (task.kind === "barrier") return undefined;
   if (task.kind === "node") return premiseReasons({ decisions }, task.why)[0];
@@ -36,7 +37,7 @@ export function taskReason(decisions: Decisions, task: Task): Reason | undefined
   return { ...reason, text: `${reason.text}, and it can reload without a restart` };
 }
 
-/** Empty if the step can run. */
+/** Why a step cannot run. Empty if it can. */
 export function blockReasons(decisions: Decisions, step: RoleStep | NodeStep): Reason[] {
   if (step.blocked === undefined) return [];
   if (step.kind === "node")

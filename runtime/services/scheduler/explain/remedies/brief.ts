@@ -9,7 +9,7 @@ import { type Goal, isPromotable } from "./goal.ts";
 import { OBSTACLES } from "./obstacles.ts";
 import type { NodeReport, Searches } from "./searches.ts";
 
-/** Searches are slow, and one answer is enough. */
+/** The most nodes that are searched for one instance. Searches are slow, and one answer is enough. */
 export const MAX_NODES = 4;
 
 const OBSTACLE_COST = 1_000_000;
@@ -27,7 +27,8 @@ export const NODE_DOWN: ReadonlySet<string> = new Set([
 export const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier", "unfenceable"]);
 
 /**
- * For the first missing instance, the node with the cheapest remedy. For the others, the nodes that they leave or have
+ * Returns the function that selects the nodes to report for an instance. For the first instance that does not run or
+ * lacks a primary, that is the node with the cheapest remedy. For the others, it is the nodes that they leave or have
  * failed on.
  */
 export function briefNodes(cib: Element, instances: readonly InstanceExplanation[], searches: Searches) {

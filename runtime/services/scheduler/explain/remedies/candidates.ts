@@ -9,13 +9,15 @@ import * as options from "./option-proposals.ts";
 import type { Candidate, Proposal, Subject } from "./proposal.ts";
 import * as state from "./state-proposals.ts";
 
-/** The resources for which a row is proposed. */
+/**
+ * The resources for which a change is proposed: the one that was asked about, its neighbours, or the node's connection.
+ */
 type Audience = "itself" | "others" | "promotable others" | "all" | "connection";
 
-/** Among changes of equal cost, the earlier row wins. */
+/** One kind of change. `weight` is its cost. Among changes of equal cost, the earlier entry wins. */
 type Entry = readonly [weight: number, audience: Audience, propose: (subject: Subject) => Proposal[], onlyFor?: Goal];
 
-/** Disabling fencing is never proposed. */
+/** Changes of cluster properties. Disabling fencing is never proposed. */
 const PROPERTIES: readonly Entry[] = [
   [2, "itself", options.deleteProperties("maintenance-mode", "stop-all-resources", "is-managed-default")],
   [6, "itself", options.deleteProperties("node-health-strategy", "shutdown-lock", "symmetric-cluster")],

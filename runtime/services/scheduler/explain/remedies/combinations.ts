@@ -15,7 +15,7 @@ const CHEAP_ENOUGH = 5;
 
 export type Combination = readonly Candidate[];
 
-/** The side effects; undefined if the combination does not help. */
+/** Plans with a combination applied, and returns its side effects. Undefined if the combination does not help. */
 export type Trial = (combination: Combination) => readonly Effect[] | undefined;
 
 function weightOf(combination: Combination): number {
@@ -46,18 +46,20 @@ export function cheapest(candidates: Combination, trial: Trial, trialsLeft: () =
   for (const candidate of sorted) offer([candidate]);
   if (bestCost <= CHEAP_ENOUGH) return best;
 
+  // Apply as many candidates as possible at once, and drop those that are not needed.
   const lighter = sorted.filter(({ weight }) => weight < bestCost);
   const [together] = unions(lighter)
     .flatMap((union) => (trial(union) ? [withoutNeedless(union, trial)] : []))
     .sort((one, other) => weightOf(one) - weightOf(other));
   if (together !== undefined) offer(together);
 
+  // Try all smaller combinations, or all pairs if that has not helped.
   const limit = Math.min(MAX_PARTS, together === undefined ? 2 : together.length - 1);
   for (let size = 2; size <= limit; size += 1) offerEach(size, lighter, []);
   return best === undefined || trialsLeft() < 2 ** best.length ? undefined : smallestSubset(best, trial);
 }
 
-/** Drops the heaviest first. */
+/** Drops each candidate without which the rest still helps, the heaviest first. */
 function withoutNeedless(union: Combination, trial: Trial): Combination {
   return union.reduceRight((kept, candidate) => {
     const fewer = kept.filter((each) => each !== candidate);

@@ -31,7 +31,7 @@ export function ban({ cib, movable: id, node }: Subject, from = node.name): Prop
   return propose(moveEdits(cib, id, { from }), `ban ${id} from ${from}`, ["resource", "move", id, "--from", from]);
 }
 
-/** For a resource that is pinned too strongly for a preference to move it. */
+/** Bans the resource from its current node. That moves one that is pinned too strongly for a preference. */
 export function banCurrentNode(subject: Subject): Proposal[] {
   const { cib, movable, node } = subject;
   const current = onlyNodeOf(cib, movable, false);
@@ -69,7 +69,10 @@ export function deleteLocations(subject: Subject): Proposal[] {
   return locationsInTheWay(subject).flatMap((location) => (movedBy(location) === undefined ? removal(location) : []));
 }
 
-/** An order is all that keeps the cluster from stopping what an unmanaged resource runs on, so it stays. */
+/**
+ * Deletes colocations and orders. An order that names an unmanaged resource stays: nothing else keeps the cluster from
+ * stopping what that resource runs on.
+ */
 export function deleteRelations(subject: Subject): Proposal[] {
   const unmanaged = subject.neighbours.filter(({ place }) => hasUnmanagedPart(place.element));
   const orders = concerning(subject, "rsc_order").filter(

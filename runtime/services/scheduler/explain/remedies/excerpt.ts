@@ -49,7 +49,8 @@ function contains(part: Element | undefined, test: (attributes: Element["attribu
 }
 
 /**
- * Where capacity counts, any resource may affect any other. Leaving out a resource could also break an id-ref into it.
+ * Whether the CIB cannot be sliced. Where capacity counts, any resource may affect any other. Leaving out a resource
+ * could also break an id-ref into it.
  */
 function isIndivisible(cib: Element): boolean {
   const properties = configSection(cib, "crm_config");

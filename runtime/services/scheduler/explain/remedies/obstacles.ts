@@ -40,7 +40,7 @@ export function missingQuorum(cib: Element): Reason | undefined {
   return { code: "no-quorum", text };
 }
 
-/** Undefined when there is a device, or fencing is disabled. */
+/** The advice to add a fence device. Undefined if there is one, or fencing is disabled. */
 export function missingFenceDevice(cib: Element): Reason | undefined {
   const configuration = configurationAt(cib, lastWritten(cib));
   const { fencingEnabled, haveWatchdog, watchdogsFence } = propertiesIn(configuration);
@@ -48,7 +48,10 @@ export function missingFenceDevice(cib: Element): Reason | undefined {
   return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
 }
 
-/** For a virtual IP that runs elsewhere. A ban of the other nodes would move it, to where no client reaches it. */
+/**
+ * The advice for a virtual IP that avoids the node for its lost carrier. A ban of the other nodes would move it there,
+ * where no client reaches it.
+ */
 export function lostCarrier(cib: Element, plan: Schedule, { primitives, node }: Objective): Reason | undefined {
   const values = attributesOf(cib, node);
   const isElsewhere = (id: string) => assignedNodes(plan, id).some((name) => name !== node);
@@ -59,7 +62,10 @@ export function lostCarrier(cib: Element, plan: Schedule, { primitives, node }: 
   return { code: "carrier", text, node, resource };
 }
 
-/** For a service that runs elsewhere. A ban of the other nodes would move it, to where it might not fail over. */
+/**
+ * The advice for a service that avoids the node because that cannot be fenced. A ban of the other nodes would move it
+ * there, from where it might not fail over.
+ */
 export function lostFencing(cib: Element, plan: Schedule, { primitives, node }: Objective): Reason | undefined {
   const loss = readFencingLoss(attributesOf(cib, node).get(UNFENCEABLE_ATTRIBUTE));
   const isKeptOff = (id: string) => {
@@ -74,7 +80,9 @@ export function lostFencing(cib: Element, plan: Schedule, { primitives, node }: 
   return { code: "unfenceable", text, node };
 }
 
-/** Undefined when none of the `deleted` constraints has a rule about a ping result. */
+/**
+ * The advice that replaces the deletion of a rule about a ping result. Undefined if no `deleted` constraint has one.
+ */
 export function pingObstacle(cib: Element, plan: Schedule, aim: Objective, deleted: string[]): Reason | undefined {
   if (deleted.length === 0) return undefined;
 

@@ -19,7 +19,7 @@ interface Layer extends OptionTarget {
   readonly id: string;
 }
 
-/** By default, those of the resource and of its ancestors. */
+/** The layers of the resources `ids`: by default, the resource and its ancestors. */
 function layersOf({ cib, place }: Subject, ids = [place.element, ...place.parents].map(idOf)): Layer[] {
   return ids.flatMap((id) => {
     const layer = resourcePlaces(cib).get(id);
@@ -60,7 +60,7 @@ export function allowPromotion(subject: Subject): Proposal[] {
     .flatMap((layer) => deleteMeta(layer, "target-role"));
 }
 
-/** Empty unless the layer is a clone. */
+/** Proposes to raise an option of a clone by one, up to `limit`. Empty unless the layer is a clone. */
 function raiseInClone(cib: Element, layer: Layer, option: string, oldName = option, limit = Infinity): Proposal[] {
   const name = readOption(layer, oldName) === undefined ? option : oldName;
   const more = Number(readOption(layer, name) ?? 1) + 1;
@@ -69,7 +69,7 @@ function raiseInClone(cib: Element, layer: Layer, option: string, oldName = opti
   return propose(setOption(cib, layer, name, `${more}`), `raise ${name} of ${layer.id} to ${more}`, command);
 }
 
-/** Empty unless the layer is a bundle. */
+/** Proposes to raise an option of a bundle by one, up to `limit`. Empty unless the layer is a bundle. */
 function raiseInBundle({ id, owner, path }: Layer, option: string, oldName = option, limit = Infinity): Proposal[] {
   const engine = owner?.children.find(({ attributes }) => attributes["replicas"] !== undefined);
   if (engine === undefined) return [];
@@ -91,7 +91,10 @@ export function moreInstances(subject: Subject): Proposal[] {
   return proposals.map((proposal) => ({ ...proposal, widens: true }));
 }
 
-/** Only a limit of 0 is raised: a second primary corrupts the data of most services. */
+/**
+ * Proposes to allow one promoted instance. Only a limit of 0 is raised: a second primary corrupts the data of most
+ * services.
+ */
 export function firstPromoted(subject: Subject): Proposal[] {
   return layersOf(subject).flatMap((layer) => [
     ...raiseInBundle(layer, "promoted-max", "masters", 1),

@@ -41,7 +41,7 @@ export interface Subject extends Neighbour {
 
 type Edits = readonly CibEdit[] | Pick<ChangePart, "edits"> | Refused;
 
-/** Empty if the edits are refused or change nothing. */
+/** The edits as a list of one proposal. Empty if they are refused or change nothing. */
 export function propose(change: Edits, text: string, command?: readonly string[]): Proposal[] {
   if ("refused" in change) return [];
   const edits = "edits" in change ? change.edits : change;

@@ -32,6 +32,7 @@ export interface Searches {
   readonly skipped: ReadonlySet<string>;
 }
 
+/** `questions` is the number of searches to expect, among which the budget is divided. */
 export function createSearches(
   { cib, schedule }: Planned,
   plan: Schedule,

@@ -1,5 +1,7 @@
 // Searches for the smallest change that reaches a goal. Each trial edits the CIB and runs the scheduler, so the result
 // is correct by construction, and no subset of it suffices.
+//
+// To save time, the trials run on an excerpt of the CIB (excerpt.ts). The result is then checked on the whole CIB.
 
 import { assert } from "../../../../kernel/assert.ts";
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
@@ -73,10 +75,11 @@ const ENDED: Reason = {
 
 const editsOf = (parts: Combination): CibEdit[] => parts.flatMap(({ edits }) => edits);
 
-/** Returns an empty result if the goal is already reached. */
+/** Searches for the change. Returns an empty result if the goal is already reached. */
 export function smallestChange(search: ChangeSearch): SearchResult {
   const { cib, resource, node, goal = "runs", schedule, plan = schedule(cib), maxTrials = MAX_TRIALS } = search;
   if (isReached(cib, resource, node, goal, plan)) return {};
+
   const inquorate = missingQuorum(cib);
   if (inquorate !== undefined) return { none: inquorate };
 
@@ -132,8 +135,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
 }
 
 /**
- * Ties between nodes depend on all resources, so those that an excerpt omits are placed where they work against the
- * goal.
+ * The loads to assume for the resources that an excerpt omits. They break ties between nodes, so they are put where
+ * they work against the goal.
  */
 function worstLoad(cib: Element, { node, goal }: Objective): Record<string, number> {
   const names = configuredNodes(cib).map(({ attributes: { id = "", uname = id } }) => uname);

@@ -119,7 +119,10 @@ export function standby({ cib, node: { name } }: Subject): Proposal[] {
   return propose(standbyEdits(cib, name), `put ${name} in standby`, ["standby", name]);
 }
 
-/** It ends when the node returns. Without it, the node would be fenced for the services that it has left running. */
+/**
+ * Whether the attribute is the maintenance of a node that has left, as for an upgrade. That ends when the node returns.
+ * Without it, the node would be fenced for the services that it has left running.
+ */
 function isUpgradeMaintenance(state: Element | undefined, { attributes }: Element): boolean {
   return attributes["name"] === "maintenance" && state?.attributes["in_ccm"] === "false";
 }
