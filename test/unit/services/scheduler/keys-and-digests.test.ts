@@ -1,3 +1,6 @@
+// Tests the formats that the operation history shares with Pacemaker: operation keys, transition keys, and the text
+// from which the digest of parameters is computed.
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";

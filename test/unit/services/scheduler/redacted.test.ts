@@ -1,4 +1,6 @@
 // A redacted CIB gives the same plan as the full one: read-only users and the console see nothing else.
+//
+// Each case brings a simulated cluster to rest, and plans its CIB with and without the secrets.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
 // Whole plans around remote and guest nodes: their fences, and the order of operations and connections.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. The remote node, and its connection, are
+// called "far". Probes are left out.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,6 +13,7 @@ import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../golden/scheduler/cib-text.ts";
 
 interface Call {
+  /** The member that passes the operation on to a remote or guest node. */
   readonly router: string | undefined;
   /** All that it waits for, directly or not. */
   readonly awaits: ReadonlySet<string>;
@@ -215,7 +219,9 @@ test("without fencing, a failed stop on a remote node still blocks when its conn
   );
 });
 
-/** The plans for a file of no cluster, for a cluster in which `far` has no key, and for one in which it has. */
+/**
+ * Three plans: for a CIB that belongs to no cluster, for a cluster that lacks the key of far, and for one that has it.
+ */
 function plansByKey(...lines: readonly string[]): ReadonlyMap<string, Call>[] {
   const keyless = cibFromLines([...lines, "property systole-voters=1:1"].join("\n"));
   const record = { revision: "0".repeat(32), changedEpochMs: 0 };

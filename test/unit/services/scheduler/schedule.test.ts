@@ -1,3 +1,8 @@
+// Tests `schedule` as a whole: that it is a pure function, and what its result contains.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts: "ran web start n1 0" is a history entry
+// with its exit code (7: not running).
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
@@ -27,7 +32,7 @@ test("the graph has the start, and the placement agrees", () => {
   assert.equal(place?.role, "Started");
 });
 
-test("when all is as it should be there is nothing to do", () => {
+test("a resource that already runs needs no action", () => {
   const plan = schedule(cibFromLines(`nodes n1\nproperty stonith-enabled=false\n${WEB}\nran web start n1 0`), options);
   assert.deepEqual(plan.graph.synapses, []);
   assert.deepEqual(plan.summary, []);
@@ -48,7 +53,7 @@ test("an empty CIB has an empty plan", () => {
   }
 });
 
-test("dangling references do no harm", () => {
+test("constraints and histories that name unknown resources or nodes add no action", () => {
   const lines = [
     '<rsc_colocation id="c" rsc="web" with-rsc="nothing" score="INFINITY"/>',
     '<rsc_order id="o" first="nothing" then="web"/>',

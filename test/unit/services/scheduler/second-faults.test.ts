@@ -1,5 +1,7 @@
 // Whole plans in which a change meets something that cannot move: an unmanaged resource, a failed stop, or a lost
 // quorum.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. Every plan must also pass the verifier.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,12 +30,16 @@ function changesOf(lines: string): string[] {
 
 const UNFENCED = "property stonith-enabled=false; resource-default resource-stickiness=100";
 const FENCED = "primitive power stonith:fence_dummy; ran power start n1 0";
+/** A partition without quorum, under no-quorum-policy=freeze. */
 const FROZEN = `${FENCED}; cib have-quorum=0; property no-quorum-policy=freeze`;
 const DATABASE =
   "primitive db; clone dbs of db promotable=true; score master-db n1 5; ran db promote n1 0; ran db start n2 0";
 const MACHINE =
   "primitive vm allow-migrate=true resource-stickiness=100; order fss then vm; colocate vm with fss INFINITY; ran vm start n1 0";
 
+/**
+ * Two interleaved clones on n1 and n2: the file system fs, on top of lvm. `settings` are meta attributes of fs's clone.
+ */
 function storage(settings = ""): string {
   return `primitive lvm; clone lvms of lvm interleave=true; primitive fs; clone fss of fs interleave=true ${settings}
     order lvms then fss; colocate fss with lvms INFINITY

@@ -1,3 +1,8 @@
+// Tests which probes, cancellations, notifications and deletions of history a plan has.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts: "ran web start n1 0" is a history entry
+// with its exit code (7: not running).
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";

@@ -1,4 +1,6 @@
 // Tests the lowering of sets, patterns and tickets to relations.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. Braces enclose a resource set.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-// What a cluster does until it is at rest, when steps are blocked or its placement is unstable.
+// Tests what a cluster does until it is at rest, when steps are blocked or its placement is unstable. `settle` plans,
+// applies the plan to a simulated cluster (a World), and repeats until a plan is empty.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts, with ";" between lines.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -32,13 +35,17 @@ function settle(world: World): string[] {
 const runs = (id: string, node: string, options = "") => `primitive ${id} ${options}; ran ${id} start ${node} 0`;
 const everywhere = (id: string, options = "") =>
   `${runs(id, "n1")}; ran ${id} start n2 0; clone ${id}s of ${id} ${options}`;
+/** app has failed to stop on n1. Fencing is disabled, so it is blocked there. */
 const BLOCKED = `${runs("app", "n1")}; ran app stop n1 1`;
+/** db runs on n1 and cannot stop, because the blocked app depends on it. */
 const HELD = `${runs("db", "n1")}; ${BLOCKED}; order db then app`;
 const DISABLED = "primitive disk target-role=Stopped";
+/** A promotable clone dbs, promoted on n1 and unpromoted on n2. */
 const PRIMARY = `${everywhere("db", "promotable=true")}; ran db promote n1 0; score master-db n1 10; score master-db n2 5`;
 const REPLICA = "bundle b of web image=i network control-port=3121";
 const CAPACITY = "property placement-strategy=utilization";
 
+/** Each situation, with all the changes that follow from it. A rival is a resource that must not run with another. */
 const CASES: Record<string, [lines: string, changes: string[]]> = {
   "a rival does not yield to a blocked move": [
     `${HELD}; location db on n2 INFINITY; ${runs("batch", "n2")}; colocate batch with db -INFINITY`,

@@ -1,4 +1,6 @@
 // Tests the defaults of definitions, the implicit resources, and the comparison of digests.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,6 +18,7 @@ import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
 const NODE = { name: "n1", attributes: new Map<string, string>() };
 
+/** The definitions of a cluster with these lines, and its primitive `id`. */
 function defined(id: string, ...lines: string[]) {
   const definitions = define(cibFromLines(["nodes n1", ...lines].join("\n")), { nowEpochSeconds: 1000, md5Hex });
   const primitive = definitions.resources.flatMap(primitivesWithin).find((candidate) => candidate.id === id);

@@ -1,4 +1,5 @@
-// Tests explanations of actions: changed parameters are narrowed down to names.
+// Tests the cause that an explained plan gives for each action. Each test edits the XML of a cluster in which web runs
+// on n1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -39,14 +40,14 @@ test("changed parameters cause a restart, and the candidates are named", () => {
   );
 });
 
-test("another agent, and one that is no longer there", () => {
+test("a stop names a changed agent, or the removal of the resource, as its cause", () => {
   const changed = causesOf(WEB, (xml) => xml.replace(/(<primitive [^>]*)type="Dummy"/, '$1type="Stateful"'));
   assert.ok(changed.includes("stop n1: agent-changed: its agent has changed"), changed.join("\n"));
   const gone = causesOf(WEB, (xml) => xml.replace(/<primitive [^>]*\/>/, ""));
   assert.ok(gone.includes("stop n1: removed: it is no longer configured"), gone.join("\n"));
 });
 
-test("without quorum", () => {
+test("a stop without quorum names the policy as its cause", () => {
   const causes = causesOf(WEB, (xml) => xml.replace('have-quorum="1"', 'have-quorum="0"'));
   assert.deepEqual(causes, ["stop n1: no-quorum: this partition has no quorum (no-quorum-policy stop)"]);
 });

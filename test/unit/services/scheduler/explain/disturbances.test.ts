@@ -1,4 +1,7 @@
 // Tests the one-sentence summaries of how a plan disturbs running resources.
+//
+// Each cluster has the nodes n1 and n2, a fence device and, by default, the resource web. `state` writes the status of
+// one node, and `ran` one entry of its history.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -78,11 +81,14 @@ test("a resource that cannot start on its new node is reported as stopped, not a
   const resources = WEB + WEB.replace("web", "disk").replace("/>", `>${disabled}`);
   const constraints =
     '<rsc_location id="l" rsc="web" node="n2" score="INFINITY"/><rsc_order id="o" first="disk" then="web"/>';
-  for (const how of [HERE, LOST]) {
+  for (const [how, expected] of [
+    [HERE, "web is stopped on n1"],
+    [LOST, "web will be down once n1 is fenced"],
+  ] as const) {
     const texts = summaries(state(1, how, ran("web", "start", 0)) + state(2, HERE), constraints, resources);
     assert.deepEqual(
       texts.map((text) => text.split(",")[0]),
-      [how === HERE ? "web is stopped on n1" : "web will be down once n1 is fenced"],
+      [expected],
     );
   }
 });

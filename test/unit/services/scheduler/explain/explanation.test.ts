@@ -64,7 +64,7 @@ test("every placement, rejected node and action has a reason, and scores add up"
   );
 });
 
-test("a reason is data too", () => {
+test("a ban for failures has its count, threshold and expiry as members, besides the text", () => {
   const cib = cibFromLines(`nodes n1 n2
 property stonith-enabled=false
 <primitive id="db" class="ocf" provider="pacemaker" type="Dummy"><meta_attributes id="m"><nvpair id="t" name="migration-threshold" value="3"/><nvpair id="f" name="failure-timeout" value="1400s"/></meta_attributes></primitive>

@@ -1,3 +1,5 @@
+// Tests how equal reasons about several nodes are merged into one sentence: "n1 and n2 are in standby".
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { explainedNodes, mergedReasons } from "../../../../../runtime/services/scheduler/explain/merge-reasons.ts";

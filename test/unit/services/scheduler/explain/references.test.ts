@@ -63,7 +63,9 @@ class Known {
     for (const child of element.children) this.#collect(child, inside);
   }
 
-  /** What is meant by an id, with what belongs to it: an instance's, or that of a part of a bundle. */
+  /**
+   * The ids of the resource, its ancestors and its descendants. `id` may be that of an instance or of a bundle's part.
+   */
   family(id: string): ReadonlySet<string> {
     const plain = id.replace(/:\d+$/, "");
     const bundle = [...this.families.keys()].find((one) => plain.startsWith(`${one}-`));

@@ -1,3 +1,8 @@
+// Tests the actions of the finished graph: their ids, their attributes, and what they wait for.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts: "ran web start n1 0" is a history entry
+// with its exit code (7: not running).
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";

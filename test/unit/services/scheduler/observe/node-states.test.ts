@@ -1,4 +1,5 @@
-// A member's presence, and the reason to fence it, for every combination of what its node_state can say.
+// Tests a member's presence, and the reason to fence it, for every combination of what its node_state can say. An
+// outcome is written as PRESENCE, or PRESENCE/REASON. The time is 1000 s after the epoch.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -28,6 +29,7 @@ function state(words: string): string {
 }
 
 const REQUESTS = [[], [TERMINATE], [SHUTDOWN], [TERMINATE, SHUTDOWN]];
+/** The further lines of the cluster for each column of node-states.txt. */
 const COLUMNS = [...REQUESTS, ...REQUESTS.map((lines) => [NO_FENCING, ...lines])];
 
 test("every combination in node-states.txt has its outcome", () => {

@@ -1,4 +1,7 @@
 // Tests how histories become facts: their order, failures, clone rows and interrupted migrations.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts: "ran web start n1 0" is a history entry
+// with its exit code (7: not running). A further number is the interval of a recurring operation, in seconds.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,6 +33,7 @@ function web(definition: string, ...lines: string[]) {
   return { ...instance, nodes: instance.active.map(({ node }) => node.name) };
 }
 
+/** The attribute that puts an entry into this transition, with the exit code that was expected. */
 function inTransition(number: number, expected = 0): string {
   return `transition-key=1:${number}:${expected}:00000000-0000-0000-0000-000000000000`;
 }

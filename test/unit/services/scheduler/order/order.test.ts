@@ -1,4 +1,6 @@
-// The ordering stage: cycles, preferences, fences and the size of the graph.
+// Tests the ordering stage: cycles, the edges that give way in them, fences, and the size of the graph.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. Probes are left out.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -1,4 +1,7 @@
-// The accidents of Pacemaker are kept with a warning if they are harmless and have placed a service. The others are not.
+// Tests the accidents of Pacemaker: constraints and settings that have no effect there, or only a partial one. A
+// harmless accident that has placed a service is kept, with a warning. The others are corrected.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts, with ";" between lines.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +19,7 @@ function cibOf(lines: string): Element {
   return cibFromLines(`property stonith-enabled=false; ${lines}`.replaceAll(";", "\n"));
 }
 
-/** The cluster at rest, and then with further configuration. */
+/** Brings the cluster of `lines` to rest, and then adds the lines `added` to its configuration. */
 function settled(lines: string, added: string): Element {
   let cib = cibOf(lines);
   for (let round = 0; round < 3; round += 1) {
@@ -26,6 +29,7 @@ function settled(lines: string, added: string): Element {
   return { ...cib, children: [...configuration, ...cib.children.filter(({ name }) => name === "status")] };
 }
 
+/** The next plan's changes of role, as "OPERATION NODE", and the codes of its problems. */
 function outcome(cib: Element): { changes: string[]; codes: string[] } {
   const { graph, problems } = schedule(cib, { nowEpochSeconds: NOW, md5Hex });
   const changes = graph.synapses
@@ -46,6 +50,7 @@ const MISPAIRED = `nodes n1 n2; ${CLONES}; primitive ip; location ip on n1 10; c
 const PEERLESS = `nodes n1 n2; ${PROMOTABLE.replace("promotable=true", "promotable=true interleave=true")}; order lvms then dbs`;
 const GROUP = "primitive ip; primitive web; group g of ip web";
 
+/** For each warning's code, a cluster that has the accident. */
 const ACCIDENTS: Record<string, () => Element> = {
   "bundle-ignores-dependent": () =>
     settled(
@@ -68,6 +73,7 @@ for (const [code, cibFor] of Object.entries(ACCIDENTS)) {
   });
 }
 
+/** A running cluster, a constraint that is added to it, and the changes that enforce the constraint. */
 const ENFORCED: Record<string, [running: string, constraint: string, changes: string[]]> = {
   "a ticket for the promoted role of a bundle": [
     `nodes n1; ${PROMOTED_BUNDLE}`,

@@ -1,4 +1,6 @@
-// Crash loops and lost carriers move a service where that stops nothing.
+// Tests aversions: a crash loop or a lost carrier moves a service, but only where that stops nothing.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts, and have the nodes n1 to n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,6 +29,7 @@ function placed(id: string, ...lines: readonly string[]): string {
     .join(" ");
 }
 
+/** The node attributes for `count` failures in a row. Five are a crash loop. */
 function crashes(id: string, node: string, count = 5): string[] {
   return [`score fail-count-${id}#monitor_10000 ${node} ${count}`, `score systole-crashes-${id} ${node} ${count}`];
 }
@@ -100,6 +103,7 @@ test("a crash loop moves the promoted role, if another instance may have it", ()
 
 const IP = ["primitive ip follow-carrier=true", "location ip on n1 INFINITY", "location ip on n2 50"];
 
+/** The node attributes for the link of ip on n1, n2 and n3, in that order. */
 function carriers(...states: readonly string[]): string[] {
   return states.flatMap((state, index) => (state === "up" ? [] : `score systole-carrier-ip n${index + 1} ${state}`));
 }

@@ -1,4 +1,7 @@
 // Tables of which colocation prevails when a resource cannot satisfy them all.
+//
+// Each case has a resource "hub" with several colocations. Clusters are written in the notation of
+// test/golden/scheduler/cib-text.ts, with ";" between lines.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,6 +27,7 @@ const clone = (id: string, meta = "") => `primitive in-${id}; clone ${id} of in-
 const promotable = (id: string) => clone(id, "promotable=true");
 const bundle = (id: string) => `bundle ${id} image=web replicas=1`;
 
+/** Two resources on different nodes are both colocated with hub. The colocation with `winner` prevails. */
 const CONTESTS: readonly (readonly [description: string, resources: string[], winner: string, loser: string])[] = [
   ["the lower id", [primitive("b"), primitive("a")], "a", "b"],
   ["ids are text", [primitive("a9"), primitive("a10")], "a10", "a9"],
@@ -45,11 +49,13 @@ for (const [description, resources, winner, loser] of CONTESTS) {
       ["n1", "n2"],
       ["n2", "n1"],
     ]) {
+      // The winner can run only on `home`, and the loser only on `away`. If both need hub, it goes to the winner.
       const apart = `${resources.join(";")}; location ${winner} on ${away} -INFINITY; location ${loser} on ${home} -INFINITY`;
       assert.equal(
         nodeOfHub(`${apart}; colocate ${loser} with hub INFINITY; colocate ${winner} with hub INFINITY`),
         home,
       );
+      // Both repel hub, which avoids the winner although the loser's score is stronger.
       assert.equal(nodeOfHub(`${apart}; colocate hub with ${loser} -200; colocate hub with ${winner} -100`), away);
     }
   });

@@ -1,4 +1,6 @@
 // The rules of placement that the golden plans do not show: ties, the look-ahead, cycles, and long chains.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +10,7 @@ import type { Assignment } from "../../../../../runtime/services/scheduler/place
 import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
+/** Places the cluster, and returns the lookup of an instance's assignment. `elsewhere` is further load on each node. */
 function placed(lines: readonly string[], elsewhere: Record<string, number> = {}): (id: string) => Assignment {
   const cib = cibFromLines(["property stonith-enabled=false", ...lines].join("\n"));
   const cluster = readCluster(cib, { nowEpochSeconds: 2_000_000, md5Hex, elsewhere });
@@ -115,7 +118,7 @@ test("a chain of ten thousand colocations is placed on one node", () => {
   assert.equal(assignmentOf("r0").node?.name, "n2");
 });
 
-test("a group's member that is not critical still counts in the order of claims to capacity", () => {
+test("a group's member that is not critical still counts in the order in which services get capacity", () => {
   const assignmentOf = placed([
     "node n1 offline utilization cpu=4",
     "node n2 utilization cpu=2",
@@ -146,7 +149,7 @@ test("a copy that is advised against every node stays where it is", () => {
   assert.equal(assignmentOf("web:0").node?.name, "n1");
 });
 
-test("among capacities that beat each other in a cycle, the node of the earlier releases wins", () => {
+test("among capacities that beat each other in a cycle, the sort from the order of the names decides", () => {
   const capacities = [
     [4, 8],
     [6, 7],

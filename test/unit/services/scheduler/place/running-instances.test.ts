@@ -1,4 +1,7 @@
 // A table of which instances of a clone or bundle keep their nodes, and where the others go.
+//
+// The clone or bundle is c, its primitive is a, and the nodes are n1 to n3. `on("n2", "n3")` says that a:0 runs on n2
+// and a:1 on n3. Clusters are written in the notation of test/golden/scheduler/cib-text.ts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +10,10 @@ import { place } from "../../../../../runtime/services/scheduler/place/place.ts"
 import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
-/** INSTANCE=NODE in the order of the decisions, which score listings and advisory colocations follow. "-" is stopped. */
+/**
+ * The placement of c, as INSTANCE=NODE, where "-" is stopped. The instances are in the order in which they were
+ * decided, which matters for score listings and advisory colocations.
+ */
 function placed(lines: readonly string[]): string {
   const text = ["property stonith-enabled=false; nodes n1 n2 n3", ...lines].join(";").replaceAll(";", "\n");
   const { assignments, sequence } = place(readCluster(cibFromLines(text), { nowEpochSeconds: 2_000_000, md5Hex }));

@@ -1,4 +1,7 @@
-// A node that cannot be fenced gets only what no other node can run, and keeps what it has.
+// Tests that a node that cannot be fenced gets only what no other node can run, and keeps what it has.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. Each has the nodes n1 to n3, and watchdog
+// fencing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,12 +13,15 @@ import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 const OPTIONS = { nowEpochSeconds: 2_000_000, md5Hex };
 const WATCHDOG = '<primitive id="dog" class="stonith" type="systole:watchdog"/>';
 
+/** Marks the node as one that cannot be fenced. The node itself is still online. */
 const lost = (node: string) => `score systole-unfenceable ${node} disk`;
 const runs = (id: string, node: string) => `ran ${id} start ${node} 0`;
 const only = (id: string, node: string) =>
   ["n1", "n2", "n3"].filter((other) => other !== node).map((other) => `location ${id} on ${other} -INFINITY`);
 
-/** The nodes of each primitive's instances, with a star for the promoted role. */
+/**
+ * The nodes of each primitive in `ids`. "n1+n2* n2": the first runs on n1 and, promoted, on n2, and the second on n2.
+ */
 function placed(ids: string, ...lines: readonly string[]): string {
   const cluster = readCluster(cibFromLines(["nodes n1 n2 n3", WATCHDOG, ...lines].join("\n")), OPTIONS);
   const { assignments } = place(cluster);

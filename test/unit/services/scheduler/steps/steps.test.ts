@@ -1,4 +1,7 @@
 // The rules of steps that the golden plans do not show: safety beyond the reference, premises, and long chains.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts. Each is placed once, so a blocked step is
+// not yet planned around, as it is in decide/.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,6 +22,7 @@ function textOf({ operation, instance, node, blocked }: RoleStep): string {
   return `${operation} ${instance.primitive.id} ${node.name}${blocked === undefined ? "" : " blocked"}`;
 }
 
+/** The root cause at the end of a chain of derived premises. */
 function rootOf(premise: Premise | undefined): Premise | undefined {
   let root = premise;
   while (root?.kind === "derived") root = root.premise;

@@ -1,4 +1,5 @@
-// The typed members of the transition summary.
+// Tests the members of the transition summary that programs read: the kind of each action, its nodes, and whether it
+// interrupts a service.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

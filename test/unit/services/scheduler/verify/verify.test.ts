@@ -1,4 +1,6 @@
 // Plants bugs in the planner, and checks that the verifier finds each, drops what depends on it, and keeps the rest.
+//
+// Clusters are written in the notation of test/golden/scheduler/cib-text.ts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,6 +22,7 @@ interface Bug {
   readonly overlooks?: string;
   /** The planner makes no edges by these rules. */
   readonly forgets?: readonly string[];
+  /** Changes the finished graph. */
   readonly edits?: (synapses: readonly Synapse[]) => Synapse[];
 }
 
@@ -37,6 +40,7 @@ function planned(lines: string, { forgets = [], edits = (synapses) => [...synaps
   return { tasks: whole.tasks, graph: { ...graph, synapses: edits(graph.synapses) } };
 }
 
+/** The verdict on the buggy plan. It also checks that the correct plan passes, and that what remains is safe. */
 function verdictOn(lines: string, bug: Bug) {
   const truth = `${lines}\n${bug.overlooks ?? ""}`;
   const sound = planned(truth, {}).graph;
@@ -61,7 +65,7 @@ function find(synapses: readonly Synapse[], name: string): Synapse {
   return synapses.find(({ action }) => nameOf(action) === name) ?? assert.fail(`no ${name}`);
 }
 
-/** Adds an edge. */
+/** An edit that makes the action `then` wait for `first`. */
 function waits(then: string, first: string) {
   return (synapses: readonly Synapse[]) => {
     const [late, early] = [find(synapses, then), find(synapses, first)];

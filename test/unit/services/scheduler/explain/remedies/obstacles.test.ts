@@ -1,4 +1,5 @@
-// Advice never leads with a dangerous change.
+// Tests that the advice of `systole resource why` never leads with a dangerous change, such as disabling fencing or
+// deleting a constraint. `why` asks about the resource web, in a cluster with the node n1 and the given lines.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -89,7 +89,9 @@ function hasPromotionScore(cib: Element, node: string): boolean {
   return [...attributes].some(([name, value]) => name.startsWith("master-") && !value.startsWith("-"));
 }
 
-/** Verifies the changes for one goal in random clusters. */
+/**
+ * Verifies the changes for one goal in random clusters. A change must be found for more than `share` of the questions.
+ */
 function verifyRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS, goal: Goal, share: number): void {
   const plan = planAt(NOW_EPOCH_SECONDS);
   let asked = 0;
