@@ -1,23 +1,26 @@
 // Decides which instance a history belongs to. The copies of an anonymous clone are interchangeable, so their histories
 // bear no number.
 
+import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./drafts.ts";
 import { addRow, type Home, type Inventory } from "./inventory.ts";
 import { isAnonymous } from "./queries.ts";
 import type { Node } from "./state.ts";
-import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./survey.ts";
 
-/** The rows of an anonymous clone that have been given to nodes. */
-interface Claims {
+/** The rows of an anonymous clone that already hold an active copy, and the nodes of those copies. */
+interface TakenRows {
   readonly byNode: Map<Node, RowDraft[]>;
   readonly taken: Set<RowDraft>;
 }
 
 export interface Binder {
   readonly inventory: Inventory;
-  readonly claims: Map<ServiceDraft, Claims>;
+  readonly takenRows: Map<ServiceDraft, TakenRows>;
 }
 
-/** An anonymous copy gets the first row that is active nowhere as yet. `disposable` facts get a surplus row. */
+/**
+ * The instance that a fact belongs to. An anonymous copy gets the first row that is not active anywhere yet. A
+ * `disposable` fact gets a surplus row (one beyond clone-max), which leaves the regular rows free for other nodes.
+ */
 export function bind(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): InstanceDraft | undefined {
   const { service, primitive } = home;
   const { instances } = binder.inventory;
@@ -29,7 +32,7 @@ export function bind(binder: Binder, home: Home, fact: FactDraft, disposable: bo
   return row.instances.find((instance) => instance.primitive === primitive);
 }
 
-/** A bundle's content on one of its guest nodes. */
+/** The row of the replica whose guest node this is. Undefined unless the service is a bundle. */
 function replicaRow({ definition, rows }: ServiceDraft, node: Node): RowDraft | undefined {
   if (definition.kind !== "bundle") return undefined;
   return rows.find((row) => row.instances.some(({ primitive }) => primitive.connectsTo === node.name));
@@ -40,28 +43,29 @@ function numberedRow(inventory: Inventory, { service }: Home, historyId: string)
   return known ?? addRow(inventory, service, Number(historyId.slice(historyId.lastIndexOf(":") + 1)));
 }
 
-/** The members of a cloned group on one node share a row. */
+/** The row for a copy of an anonymous clone. The members of a cloned group on one node share a row. */
 function anonymousRow(binder: Binder, home: Home, fact: FactDraft, disposable: boolean): RowDraft {
   const { service, primitive } = home;
-  const claims = binder.claims.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
-  binder.claims.set(service, claims);
+  const rows = binder.takenRows.get(service) ?? { byNode: new Map<Node, RowDraft[]>(), taken: new Set<RowDraft>() };
+  binder.takenRows.set(service, rows);
 
   const isVacant = (row: RowDraft): boolean =>
     !row.instances.some(
       (copy) => copy.primitive === primitive && copy.facts.some((other) => other.node === fact.node && isActive(other)),
     );
-  const claimed = claims.byNode.get(fact.node) ?? [];
-  const shared = claimed.find(isVacant);
+  const onNode = rows.byNode.get(fact.node) ?? [];
+  const shared = onNode.find(isVacant);
   if (shared !== undefined) return shared;
 
-  const needsSurplus = disposable || service.definition.kind === "bundle" || claimed.length > 0;
+  // A bundle's content outside its replicas, and a second copy on one node, exist only to be stopped.
+  const needsSurplus = disposable || service.definition.kind === "bundle" || onNode.length > 0;
   const row =
-    service.rows.find((row) => !claims.taken.has(row) && (row.surplus || !needsSurplus)) ??
+    service.rows.find((row) => !rows.taken.has(row) && (row.surplus || !needsSurplus)) ??
     addRow(binder.inventory, service, service.rows.length);
 
   if (isActive(fact)) {
-    claims.taken.add(row);
-    claims.byNode.set(fact.node, [...claimed, row]);
+    rows.taken.add(row);
+    rows.byNode.set(fact.node, [...onNode, row]);
   }
   return row;
 }

@@ -1,5 +1,8 @@
-// Decides what follows a live migration that has failed, or has lost its source: its ends are probed, and a single
-// healthy copy stays where it is. Without the coordinator's marks, migrations.ts assumes the worst instead.
+// Decides what follows a live migration that has failed, or has lost its source: its two ends (the source and the
+// target) are probed, and a single healthy copy stays where it is.
+//
+// This relies on the marks FAILED_MIGRATION and AWAITS_MIGRATION, which the coordinator adds to the histories. Without
+// them, migrations.ts assumes that the resource may be active on both nodes.
 
 import { NONE } from "../../../kernel/objects.ts";
 import {
@@ -12,10 +15,11 @@ import {
 } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { operationOf } from "../define/operations.ts";
+import { type FactDraft, failureOf, type InstanceDraft, isActive, type ObservationDraft } from "./drafts.ts";
 import { factOn } from "./queries.ts";
 import type { Fact, Instance, Node, Observation } from "./state.ts";
-import { type FactDraft, failureOf, type InstanceDraft, isActive, type Survey } from "./survey.ts";
 
+/** Whether a migration has failed on this node, which is online and has not been probed since. */
 export function awaitsProbe({ node, history }: Fact): boolean {
   return history?.attributes[FAILED_MIGRATION] !== undefined && node.presence === "online";
 }
@@ -36,8 +40,8 @@ export function doubtfulEnds({ nodes, distrusted }: Observation, instance: Insta
 }
 
 /**
- * A copy that has stayed behind does not try the same target again until its stop or a cleanup, nor any other while a
- * partial copy is left.
+ * Whether an earlier migration that did not arrive forbids one to `target`. The instance does not try the same target
+ * again until its stop or a cleanup. It tries no other target either while a partial copy is left on the first.
  */
 export function mustNotMigrate({ active: [fact, second], migrations }: Instance, target: Node): boolean {
   if (fact === undefined || second !== undefined || !(awaitsProbe(fact) || wasProbedLast(fact))) return false;
@@ -49,9 +53,9 @@ export function mustNotMigrate({ active: [fact, second], migrations }: Instance,
   );
 }
 
-/** Corrects the findings of migrations.ts. */
-export function observeBrokenMigration(survey: Survey, instance: InstanceDraft): void {
-  const facts = instance.facts.filter(({ node }) => node.presence === "online" && !survey.distrusted.has(node));
+/** Corrects the pessimistic conclusions of migrations.ts with the results of the probes. */
+export function observeBrokenMigration(draft: ObservationDraft, instance: InstanceDraft): void {
+  const facts = instance.facts.filter(({ node }) => node.presence === "online" && !draft.distrusted.has(node));
 
   // Until its probe, the end that has reported the failure is taken to have the service. Each result brings a new plan.
   const isFound = facts.some((fact) => !awaitsProbe(fact) && isHealthy(fact) && wasProbedLast(fact));
@@ -67,15 +71,24 @@ export function observeBrokenMigration(survey: Survey, instance: InstanceDraft):
 
     const { migrate_source: source, migrate_target: target } = failure.element.attributes;
     const ends = facts.filter(({ node, history }) => history && (node.name === source || node.name === target));
-    if (ends.every((end) => awaitsProbe(end) || wasProbedLast(end))) judgeEnds(survey, instance, fact, failure, ends);
+    if (ends.every((end) => awaitsProbe(end) || wasProbedLast(end))) judgeEnds(draft, instance, fact, failure, ends);
   }
 }
 
-function judgeEnds(survey: Survey, instance: InstanceDraft, fact: FactDraft, failure: Entry, ends: FactDraft[]): void {
+/**
+ * Decides the recovery once each end is probed or awaits its probe. `fact` is the end that has reported the failure.
+ */
+function judgeEnds(
+  draft: ObservationDraft,
+  instance: InstanceDraft,
+  fact: FactDraft,
+  failure: Entry,
+  ends: FactDraft[],
+): void {
   const copies = ends.filter(isActive);
   if (copies.length === 1 && copies.every(isHealthy)) return;
 
-  if (operationOf(survey.definitions, instance.primitive, failure.operation, 0).onFail === "block") {
+  if (operationOf(draft.definitions, instance.primitive, failure.operation, 0).onFail === "block") {
     fact.failed = { failure: failureOf(failure), recovery: "block" };
     return;
   }
@@ -101,7 +114,7 @@ function wasProbedLast(fact: Fact): boolean {
   return oneShots(fact).slice(-1).some(isProbe);
 }
 
-/** Undefined if anything but probes has followed it. */
+/** The entry of the last migration on the node. Undefined if anything but probes has followed it. */
 function lastMigration(fact: Fact): Entry | undefined {
   const last = oneShots(fact).findLast((entry) => !isProbe(entry));
   return last && isMigration(last.operation) ? last : undefined;

@@ -1,16 +1,32 @@
-// Where a connection is, by the member that owns its session. The histories alone mislead after an interrupted
-// migration or the return of a former owner: they show a failure or a second copy, although the daemon obeys only one
-// member, and the node would be fenced or its services restarted.
+// Decides where the connection to a remote or guest node is active: on its owner, the one member that the node's daemon
+// obeys.
+//
+// After an interrupted migration or the return of a former owner, the histories alone show a failure or a second copy.
+// Going by them would fence the node, or restart its services.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
-import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
+import {
+  ensureFact,
+  type FactDraft,
+  type InstanceDraft,
+  isActive,
+  type NodeDraft,
+  type ObservationDraft,
+} from "./drafts.ts";
 
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
 const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);
 
-/** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
-export function observeOwnership(survey: Survey, connection: InstanceDraft, member: NodeDraft | undefined): void {
-  const isTrusted = member?.presence === "online" && !survey.distrusted.has(member);
+/**
+ * Corrects a connection's facts, given the `member` that owns its session. It replaces migrations.ts for connections.
+ * What another member has left of the connection only needs a stop.
+ */
+export function observeOwnership(
+  draft: ObservationDraft,
+  connection: InstanceDraft,
+  member: NodeDraft | undefined,
+): void {
+  const isTrusted = member?.presence === "online" && !draft.distrusted.has(member);
   if (isTrusted) observeArrival(connection, member);
 
   const owner = connection.facts.find((fact) => isTrusted && fact.node === member && isActive(fact));
@@ -35,7 +51,7 @@ function observeArrival(connection: InstanceDraft, member: NodeDraft): void {
   if (source !== undefined) ensureFact(connection, member, source.historyId).role = "Started";
 }
 
-/** It has left the member, or has failed to arrive there. */
+/** Whether the connection has migrated away from this member, or has failed to arrive there. */
 export function isGivenUp(fact: FactDraft): boolean {
   const last = lastChange(fact);
   return last?.operation === "migrate_to" || (last?.operation === "migrate_from" && last.result !== 0);

@@ -9,13 +9,14 @@ import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { remoteState, unreachedBy } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { distrust, type InstanceDraft, isActive, type NodeDraft, type ObservationDraft } from "./drafts.ts";
 import { guestHoldOn } from "./guest-holds.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasFailed, isActiveOn, stillResponds } from "./queries.ts";
 import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
-import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
+/** The writable form of `Link` in state.ts, which describes the members. */
 export interface LinkDraft {
   readonly connection: InstanceDraft;
   readonly host: InstanceDraft | undefined;
@@ -55,31 +56,34 @@ export function linksOf({ instances }: Inventory, tier: readonly NodeDraft[]): M
   return links;
 }
 
-/** Its connection and its host are active, though they may have failed. A guest that only lacks an owner counts too. */
+/**
+ * Whether the connection and the host are active, even if they have failed. A guest that only lacks an owner counts
+ * too.
+ */
 export function isConnected(link: LinkDraft | undefined): boolean {
   if (link === undefined) return false;
   if (link.isOwnerless === true) return true;
   return link.connection.facts.some(isActive) && link.host?.facts.some(isActive) !== false;
 }
 
-/** The facts of the connection and the host must be complete. */
-export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): void {
+/** Derives the state of a remote or guest node. The facts of its connection and its host must be complete. */
+export function observeLink(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
   const { connection, host } = link;
   const { settings } = connection.primitive;
-  observeReach(survey, node, link);
+  observeReach(draft, node, link);
 
-  // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such
-  // prospect.
+  // A remote node that was disconnected with its services running counts as in maintenance, because only a fence could
+  // stop them before it is connected again. A daemon that has shut down is not expected back, so this does not apply.
   node.maintenance ||= host === undefined && !node.leaving && isTrue(node.state?.attributes[LEFT_RUNNING]);
   node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
   node.maintenance ||= !settings.managed || (!connection.ignoresMaintenance && isInMaintenance(host ?? connection));
 
   if (connection.service.definition.kind === "bundle") node.standby = undefined;
 
-  if (host === undefined) observeRemote(survey, node, link);
-  else observeGuest(survey, node, link, host);
+  if (host === undefined) observeRemote(draft, node, link);
+  else observeGuest(draft, node, link, host);
 
-  const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
+  const isCutOff = isBroken(connection) || draft.distrusted.has(node) || (host !== undefined && hasFailed(host));
   // The failure of its connection may have expired during a long fence.
   const isOff = node.fenced && node.leaving;
   if (isConnected(link) && !isCutOff && !isOff) node.presence = "online";
@@ -92,11 +96,11 @@ function isInMaintenance({ facts }: InstanceDraft): boolean {
   return facts.some((fact) => isActive(fact) && fact.node.maintenance);
 }
 
-/** What the coordinator has found out about the node, and whether another member can take it over. */
-function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
-  const { cib, options } = survey.definitions;
+/** Reads what the coordinator has recorded about reaching the node, and whether another member can take it over. */
+function observeReach(draft: ObservationDraft, node: NodeDraft, link: LinkDraft): void {
+  const { cib, options } = draft.definitions;
   const { connection, host } = link;
-  if (!connection.primitive.settings.managed || !hasSession(survey, connection)) return;
+  if (!connection.primitive.settings.managed || !hasSession(draft, connection)) return;
   if (options.leftWithOwner?.has(node.name) === true || (host !== undefined && isInMaintenance(host))) return;
 
   connection.ignoresMaintenance = true;
@@ -115,11 +119,11 @@ function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
 }
 
 /**
- * The unmanaged services of a guest are not stopped, so its machine must not be stopped under them, unless it is to be
- * fenced.
+ * Freezes the machine or container of each guest that runs unmanaged services. The cluster does not stop those, so it
+ * must not stop the machine under them, unless the guest is to be fenced.
  */
 export function freezeHosts(
-  { distrusted, definitions }: Survey,
+  { distrusted, definitions }: ObservationDraft,
   links: ReadonlyMap<NodeDraft, LinkDraft>,
   instances: readonly Instance[],
 ): void {
@@ -145,19 +149,22 @@ export function freezeHosts(
   }
 }
 
-/** It has failed, or is barred from every node. */
+/** Whether the connection has failed, or is banned from every node. */
 export function isBroken(connection: InstanceDraft): boolean {
   return hasFailed(connection) || connection.facts.some(({ excludes }) => excludes?.scope === "cluster");
 }
 
-/** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */
-function observeRemote(survey: Survey, node: NodeDraft, { connection, isLost }: LinkDraft): void {
+/**
+ * Marks a remote node for fencing if its connection has broken, which leaves its resources out of reach. A connection
+ * that could not be made has started nothing there, so it causes no fence.
+ */
+function observeRemote(draft: ObservationDraft, node: NodeDraft, { connection, isLost }: LinkDraft): void {
   const { settings, reconnectMs } = connection.primitive;
   if (!settings.managed) return;
 
   // For a node without a state, startup-fencing decides.
-  if (isLost && node.state !== undefined && survey.definitions.properties.fencingEnabled)
-    distrust(survey, node, { kind: "connection-lost", instance: connection });
+  if (isLost && node.state !== undefined && draft.definitions.properties.fencingEnabled)
+    distrust(draft, node, { kind: "connection-lost", instance: connection });
 
   for (const fact of connection.facts) {
     // With reconnect_interval, a break counts until it expires.
@@ -166,13 +173,14 @@ function observeRemote(survey: Survey, node: NodeDraft, { connection, isLost }: 
     if (failure === undefined) continue;
 
     if (reconnectMs > 0) fact.excludes = { failure, scope: "cluster", shared: false };
-    if (survey.definitions.properties.fencingEnabled && !node.fenced) {
-      distrust(survey, node, { kind: "connection-lost", instance: connection });
+    if (draft.definitions.properties.fencingEnabled && !node.fenced) {
+      distrust(draft, node, { kind: "connection-lost", instance: connection });
     }
   }
 }
 
-function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
+/** Marks a guest for fencing if its host or its connection is down, unless another member can simply take it over. */
+function observeGuest(draft: ObservationDraft, node: NodeDraft, link: LinkDraft, host: InstanceDraft): void {
   const { connection } = link;
   if (!host.primitive.settings.managed) return;
 
@@ -180,17 +188,17 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const isReconnected = connection.facts.some((fact) => isActive(fact) && fact.failed === undefined);
   for (const fact of connection.facts) if (isReconnected && !isActive(fact)) fact.failed = undefined;
 
-  const isGone = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
+  const isGone = (carrier: NodeDraft) => draft.distrusted.has(carrier) && !stillResponds(draft.distrusted, carrier);
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isGone(fact.node));
 
   const hasOwner = connection.facts.some((fact) => isActive(fact) && !isGone(fact.node));
   const runsOn = host.facts.some(isActive) && !isDown(host);
-  if (!hasOwner && runsOn && !link.isLost && !isBroken(connection) && isExpected(survey, node, connection)) {
+  if (!hasOwner && runsOn && !link.isLost && !isBroken(connection) && isExpected(draft, node, connection)) {
     link.isOwnerless = true;
     return;
   }
 
-  if (isDown(host)) distrust(survey, node, { kind: "host-failed", instance: host });
-  if (isDown(connection) || link.isLost) distrust(survey, node, { kind: "connection-lost", instance: connection });
+  if (isDown(host)) distrust(draft, node, { kind: "host-failed", instance: host });
+  if (isDown(connection) || link.isLost) distrust(draft, node, { kind: "connection-lost", instance: connection });
 }

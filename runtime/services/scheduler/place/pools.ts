@@ -1,4 +1,5 @@
-// Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
+// Placement of a pool, which is a clone or bundle. Each row is one copy or replica, and its lead instance chooses the
+// node. Running rows keep their nodes where they can, and the others are spread over the rest.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { hasFailed } from "../observe/queries.ts";
@@ -17,6 +18,7 @@ import { currentNodeOf, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sumOn, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
+/** The state of one pool's placement. */
 interface Spread {
   readonly board: Board;
   readonly service: Service;
@@ -43,10 +45,11 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
 
+  // During a rollout, the containers that can stay are settled first.
   for (const [lead, term] of rolloutTerms(board, leads)) {
     add(sheetFor(board, lead), term);
     const home = currentNodeOf(lead);
-    const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts)), home);
+    const choice = choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, spread.counts)), home);
     if (choice.node === home) settle(spread, lead, choice);
   }
 
@@ -56,13 +59,13 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   keepHomes(spread, contenders, open, size);
 
   for (const { lead } of contenders.filter(({ lead }) => !board.assignments.has(lead))) {
-    settle(spread, lead, choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts))));
+    settle(spread, lead, choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, spread.counts))));
   }
   swapToStay(service, board.assignments);
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
 }
 
-/** Those that run on the row's node. */
+/** The instances that run on the row's node. Of a replica, only the container counts. */
 function membersOf(row: Row): readonly Instance[] {
   return row.instances[0]?.service.definition.kind === "bundle" ? leadsOf([row]) : row.instances;
 }
@@ -85,7 +88,7 @@ function byPrecedence(
   return ranked(contenders, ({ lead, home, healthy }) => {
     const appeal = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
     const promotionScore = Math.max(0, ...(appeal?.scores.values ?? []));
-    const isUnwelcome = home !== undefined && sumOn(board.standing.terms.get(lead) ?? [], home) < 0;
+    const isUnwelcome = home !== undefined && sumOn(board.fixed.terms.get(lead) ?? [], home) < 0;
     const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
     if (home === undefined) return merits;
 
@@ -117,7 +120,7 @@ function stayAt(spread: Spread, lead: Instance, home: Node, otherRows: number): 
   if (otherRows < 0) return undefined;
 
   const { board, counts, perNode } = spread;
-  const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, counts)), home);
+  const choice = choose(board, lead, weigh(board, lead, fullNodeBans(spread, lead, counts)), home);
   if (choice.node === home) return choice;
   if (choice.node === undefined || totalOn(sheetFor(board, lead), home) <= -INFINITY) return undefined;
 
@@ -145,8 +148,15 @@ function addPoolTerms(board: Board, service: Service, leads: readonly Instance[]
   }
 }
 
-/** A row that cannot leave fills its node for those that can, also before its turn. */
-function limitsOf({ board, service, perNode, pinned }: Spread, { row }: Instance, counts: readonly number[]): Term[] {
+/**
+ * Bans the nodes that have as many rows as they may. A row that cannot leave its node counts there even before it is
+ * placed, but only against the rows that can move.
+ */
+function fullNodeBans(
+  { board, service, perNode, pinned }: Spread,
+  { row }: Instance,
+  counts: readonly number[],
+): Term[] {
   const taken = counts.slice();
   for (const member of pinned.some((stuck) => stuck.row === row) ? [] : pinned) {
     const home = currentNodeOf(member);
@@ -168,12 +178,15 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
 
   for (const member of service.definition.kind === "clone" ? lead.row.instances.slice(1) : []) {
     followRow(board, member);
-    const limits = limitsOf(spread, member, copyCounts(board, member));
+    const limits = fullNodeBans(spread, member, copyCounts(board, member));
     record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member) ?? node));
   }
 }
 
-/** By `Node.index`. With collocated=false, they differ from the counts of the rows. */
+/**
+ * The placed copies of one member of a cloned group, by `Node.index`. With collocated=false, they differ from the
+ * counts of the rows.
+ */
 function copyCounts(board: Board, member: Instance): number[] {
   const position = member.row.instances.indexOf(member);
   const counts = board.cluster.nodes.map(() => 0);
@@ -184,6 +197,7 @@ function copyCounts(board: Board, member: Instance): number[] {
   return counts;
 }
 
+/** Makes the instance follow its mandatory primaries within its own row. */
 function followRow(board: Board, instance: Instance): void {
   for (const bond of board.bonds.byDependent.get(instance) ?? []) {
     const isInternal = "row" in bond.primary && bond.primary.row === instance.row;
@@ -209,7 +223,7 @@ function completeReplica(board: Board, container: Instance): void {
   }
 }
 
-/** A replica's content runs on its guest node or not at all. */
+/** The terms that bind a part of a replica to its container. The content runs on its guest node or not at all. */
 function replicaLimits(board: Board, container: Instance, instance: Instance): Term[] {
   const { nodes, links } = board.cluster;
   const host = nodeOf(board, container);

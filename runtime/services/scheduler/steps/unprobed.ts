@@ -10,12 +10,13 @@ import { instancesIn, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { isContent, isInterchangeable } from "../place/rows.ts";
 
-/** One probe on each of the nodes would answer for all of `copies`. */
+/** A resource whose state is unknown on `nodes`. One probe on each would answer for all of `copies`. */
 interface Unknown {
   readonly copies: readonly Instance[];
   readonly nodes: readonly Node[];
 }
 
+/** The probes that are due on these nodes. */
 export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
   const { definitions, locations } = cluster;
   if (definitions.options.skipProbes === true || !definitions.properties.startupProbes) return [];
@@ -57,7 +58,7 @@ function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly
       if (instance === undefined) continue;
 
       const known = knownNodes(copies);
-      const covering = limitsOf(instance, limits.get(service) ?? NONE);
+      const covering = discoveryLocationsOf(instance, limits.get(service) ?? NONE);
       const candidates = candidatesFor(instance, covering);
       const open = candidates.filter((node) => !known.has(node.index) && couldRunOn(cluster, instance, node, covering));
       if (open.length > 0) unknowns.push({ copies, nodes: open });
@@ -77,7 +78,10 @@ function historiesOf(service: Service): Iterable<readonly Instance[]> {
   return instances.map((instance) => [instance]);
 }
 
-/** By `Node.index`. Its cost must not grow with the number of nodes, because it runs for each resource. */
+/**
+ * The indexes of the nodes on which the state is known. It runs for each resource, so its cost must not grow with the
+ * number of nodes.
+ */
 function knownNodes(copies: readonly Instance[]): ReadonlySet<number> {
   const indexes = new Set<number>();
   for (const { facts } of copies) for (const { node, known } of facts) if (known) indexes.add(node.index);
@@ -96,7 +100,7 @@ function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: re
   return suitsKind(instance, node);
 }
 
-/** Guests do not nest. */
+/** Whether the instance can run on this kind of node. What provides a guest cannot run in another guest. */
 function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
   const { implicit, meta } = primitive;
   if (kind === "member") return true;
@@ -105,7 +109,7 @@ function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
   return kind === "remote" || !(holdsGuest || meta.has("remote-node"));
 }
 
-function limitsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
+function discoveryLocationsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
   // A bundle's locations are about its containers. Its connections may need another node.
   if (limits.length === 0 || instance.primitive.implicit === "connection") return NONE;
   return limits.filter(({ subject }) => covers(subject, instance));

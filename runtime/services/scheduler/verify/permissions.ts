@@ -8,7 +8,7 @@ function raisesRole(change: Change): boolean {
   return isArrival(change) || change.operation === "promote";
 }
 
-/** A remote or guest node may be connected by the same plan. */
+/** Objects to operations on members that cannot run them. Other nodes are exempt: the same plan may connect them. */
 export function* unreachableNodes({ cluster, changes }: Course): Iterable<Objection> {
   for (const change of changes) {
     const { node } = change;
@@ -29,15 +29,16 @@ export function* startsWithoutQuorum({ cluster, changes }: Course): Iterable<Obj
     if (unit.primitive.settings.requires === "nothing") continue;
 
     // Under freeze, a partition goes on recovering what it has. Under demote, that holds for unpromoted copies.
-    const held = [...unit.before].filter(
+    const running = [...unit.before].filter(
       ([node, role]) => node.presence === "online" && (operation !== "promote" || role === "Promoted"),
     );
     const mayRecover =
       policy === "freeze" || (policy === "demote" && operation !== "promote" && unit.service.pool?.promotable === true);
-    if (!mayRecover || held.length === 0) yield { change, text: "this partition has no quorum" };
+    if (!mayRecover || running.length === 0) yield { change, text: "this partition has no quorum" };
   }
 }
 
+/** The units that depend on a ticket that this site must not use. */
 export function ticketless(course: Course): Unit[] {
   return course.unitsOf(
     course.cluster.ticketDependencies.filter(isWithheld).flatMap(({ subject }) => subject.rows.flat()),
@@ -57,12 +58,12 @@ export function* startsWithoutTicket(course: Course): Iterable<Objection> {
 export function* touchedUnmanaged({ changes }: Course): Iterable<Objection> {
   for (const change of changes) {
     const { unit, node } = change;
-    const isHeld = ({ frozen, active }: (typeof unit.instances)[number]) =>
+    const isFrozenThere = ({ frozen, active }: (typeof unit.instances)[number]) =>
       frozen !== undefined && (unit.instances.length === 1 || active.some((fact) => fact.node === node));
 
     if (unit.instances.some((instance) => isOffLimits(instance, node)))
       yield { change, text: `${node.name} is in maintenance` };
-    else if (!unit.primitive.settings.managed || unit.instances.some(isHeld))
+    else if (!unit.primitive.settings.managed || unit.instances.some(isFrozenThere))
       yield { change, text: "it is not managed" };
   }
 }
