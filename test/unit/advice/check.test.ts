@@ -1,3 +1,5 @@
+// Tests the findings of `status --check`. Each is written as its level and its text: 1 is a warning, and 2 is critical.
+
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
@@ -5,12 +7,16 @@ import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { statusWithProblems } from "./examined.ts";
 
+/** The status of a node, with the histories in `resources`. */
 const state = (id: number, online: boolean, resources = ""): string =>
   `<node_state id="${id}" uname="n${id}" in_ccm="${online}" crmd="${online ? "online" : "offline"}" join="${online ? "member" : "down"}" expected="${online ? "member" : "down"}"><lrm id="${id}"><lrm_resources>${resources}</lrm_resources></lrm></node_state>`;
+/** The history of a resource whose last operation is a start with this exit code. */
 const ran = (id: string, rc = "0"): string =>
   `<lrm_resource id="${id}" class="ocf" provider="systole" type="dummy"><lrm_rsc_op id="${id}_last_0" operation="start" interval="0" call-id="2" rc-code="${rc}" op-status="0"/></lrm_resource>`;
 
-/** Two nodes with quorum; web should be running. */
+/**
+ * The status of two nodes with quorum, in which web should be running. `meta` goes into web, and `wrap` goes around it.
+ */
 function status(states: string, meta = "", wrap = (primitive: string) => primitive): ClusterStatus {
   const web = wrap(`<primitive id="web" class="ocf" provider="systole" type="dummy">${meta}</primitive>`);
   const power =
@@ -33,6 +39,7 @@ describe("the overall state", () => {
   });
 
   test("a service that is down ranks before a node that is offline", () => {
+    // A probe has found web stopped (exit code 7).
     const probed = state(1, true, ran("web", "7").replace('"start"', '"monitor"'));
     assert.deepEqual(texts(status(probed + state(2, false))), ["2 web does not run", "1 n2 is offline"]);
     assert.match(texts(status(state(1, true) + state(2, false)))[0] ?? "", /^2 web is not probed on n1 yet/);
@@ -48,6 +55,7 @@ describe("the overall state", () => {
 describe("a promotable clone", () => {
   const unpromoted = ran("web");
   const promoted = unpromoted.replace('"start"', '"promote"');
+  // web is unpromoted on n2, and has the history `first` on n1.
   const clone = (first: string, options: Record<string, string> = {}): ClusterStatus => {
     const pairs = Object.entries({ promotable: "true", ...options }).map(
       ([name, value]) => `<nvpair id="c-${name}" name="${name}" value="${value}"/>`,

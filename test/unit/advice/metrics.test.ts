@@ -10,6 +10,7 @@ import type { Readiness } from "../../../runtime/model/status/readiness-schema.t
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";
 
+/** The status of a node whose probe of db had this exit code: 0 is running, and 8 is promoted. */
 const state = (id: number, rc: number): string =>
   `<node_state id="${id}" uname="n${id}" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="${id}"><lrm_resources>
 <lrm_resource id="db"><lrm_rsc_op id="p" operation="monitor" interval="0" call-id="1" rc-code="${rc}" op-status="0"/></lrm_resource></lrm_resources></lrm></node_state>`;
@@ -46,13 +47,14 @@ test("roles are shown for promotable resources only", async () => {
 test("availability counts the unplanned downtime within each window, between its two bounds", async () => {
   const DAY_MS = 86_400_000;
   const epochMs = 100 * DAY_MS;
-  /** By seconds before now. It is uncertain for `slack` seconds at each end. */
+  /** An outage from `from` to `to` seconds before now. It is uncertain for `slack` seconds at each end. */
   const outage = (from: number, to: number, slack: number) => ({
     lastGoodEpochMs: epochMs - from * 1_000,
     downEpochMs: epochMs - (from - slack) * 1_000,
     lastDownEpochMs: epochMs - (to + slack) * 1_000,
     endEpochMs: epochMs - to * 1_000,
   });
+  // An outage with an incident is unplanned.
   const earlier = { ...outage(500_000, 478_400, 0), incident: "a" };
   const recent = { ...outage(50_000, 28_400, 5_400), incident: "b" };
   const open = { lastGoodEpochMs: epochMs - 60_000, downEpochMs: epochMs - 60_000 };
@@ -123,7 +125,9 @@ test("each fence since the start is counted once, also after the history has dro
   for (let count = 0; count < 2; count += 1) statistics.addFences(fencingHistory, REPORT.node.startedEpochMs);
   const text = await formatMetrics(REPORT, statistics);
   const values = (name: RegExp) => series(text, name).map((line) => Number(line.split(" ")[1]));
+  // One value for each result, first of n1 and then of n2.
   assert.deepEqual(values(/^systole_fences_total/), [0, 0, 0, 1, 1, 1]);
+  // The buckets of the histogram, then its sum and its count.
   assert.deepEqual(values(/^systole_fence_duration.*"done"/), [0, 0, 0, 1, 1, 1, 1, 1, 1, 0.7, 1]);
 });
 

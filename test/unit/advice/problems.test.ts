@@ -1,3 +1,7 @@
+// Tests which problems the console's snapshot of a status lists, with their causes and fixes.
+//
+// `statusWith` (../model/status/statuses.ts) builds the status of three healthy nodes, with the given changes.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
@@ -35,6 +39,7 @@ const failedStart = {
 };
 const stopped = (count: number) => Array.from({ length: count }, (_, index) => primitive(`r${index}`));
 
+/** Each case has the changes to a healthy status, and the codes of the expected problems. */
 const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>> = {
   healthy: [{}, []],
   "a disabled resource": [{ resources: [primitive("web", [], { disabled: true })] }, []],

@@ -1,4 +1,6 @@
 // The gate of ACLs: who is exempt, which requests pass, and the vetoes that the node asks for.
+//
+// The user ann has limited access. `cibForAnn` and `sampleCib` are in ../model/acl/sample.ts.
 
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
@@ -35,12 +37,14 @@ function identity(name: string, actsAs?: string): Identity {
   return { caller: { role: "change", uid: name === "root" ? 0 : 54_001, user: `${name}@n1` }, groupIds: [], actsAs };
 }
 
+/** Grants ann the role of the tag "shop", which lets her operate the tagged resources. */
 function withTag(cib: Element): Element {
   const grant = grantEdits(cib, "ann", "shop");
   const edited = applyEdits(cib, "edits" in grant ? grant.edits : assert.fail(grant.refused));
   return edited.ok ? edited.cib : assert.fail(edited.reason);
 }
 
+/** A handler that rejects with the code "ran", which shows that the gate has let the call through. */
 const RUNS: Call = () => Promise.reject({ code: "ran" });
 
 test("acting as another user never widens access", async () => {
@@ -83,7 +87,10 @@ function nodeState(id: number, operation: string, score: string): string {
 <lrm id="${id}"><lrm_resources><lrm_resource id="db" ${AGENT}>${history}</lrm_resource></lrm_resources></lrm></node_state>`;
 }
 
-/** The primary of `db` is on n1, and follows `address`. Its agent vetoes everything. */
+/**
+ * Moves the resource `tagged` as ann, who may operate only that. The primary of `db` is on n1, and follows `address`.
+ * `score` is the promotion score of n2. By default, the agent of `db` vetoes everything.
+ */
 async function moveAsAnn(
   t: TestContext,
   tagged: string,
@@ -135,7 +142,7 @@ test("a veto that throws refuses the change", async (t) => {
   );
 });
 
-/** For a second socket of this node. */
+/** The options for a second socket of this node. */
 function serverOptions({ socket, events }: FakeNode) {
   const hello = { version: "0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
   return { path: `${socket}.acls`, hello, events, onError: () => {} };
@@ -284,7 +291,7 @@ test("the role of a tag sees the true state of bundles, and of services on remot
   assert.ok(!clusterStatus((await session.call("status", {})).cib).resources.some(({ orphan }) => orphan));
 });
 
-/** The agent of `web` has reported this. */
+/** A CIB in which the agent of `web` has made this report, and ann has the role of the tag. */
 function reporting(report: Report): Element {
   const pair = `<nvpair id="report" name="systole-report-web" value='${reportText(report)}'/>`;
   const xml = formatXml(sampleCib())

@@ -20,7 +20,10 @@ const setting = (attributes: Record<string, string>) =>
 const increment: Edit = (cib) => setting({ count: `${countOf(cib) + 1}` });
 const named = (name: string) => () => setting({ [name]: "1" });
 
-/** Commits all at once. `decide` may give a request another outcome than its commit. */
+/**
+ * Commits all edits at once. `decide` may give a request another outcome than its commit. `failed` has the indexes of
+ * the edits whose callers got an error.
+ */
 async function commitAll(edits: readonly Edit[], decide?: (request: ChangeRequest) => ChangeOutcome | undefined) {
   const requests: ChangeRequest[] = [];
   const host = {
@@ -67,6 +70,7 @@ test("a batch whose outcome is unknown is not repeated, and acknowledged to nobo
 
   const { requests, failed } = await commitAll(edits, () => ({ outcome: "unknown", reason: "" }));
 
+  // The first edit is sent at once, and the other two form the next batch.
   assert.deepEqual([requests.length, failed], [2, [0, 1, 2]]);
 });
 

@@ -17,6 +17,7 @@ const primitive = (id: string, type = "dummy", parameter?: string): string =>
       ? ""
       : `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="${parameter}" value="1"/></instance_attributes>`
   }</primitive>`;
+/** A resource with a parameter that its agent does not have. */
 const BROKEN = primitive("broken", "dummy", "typo");
 const configuration = (resources: string) => `<configuration><resources>${resources}</resources></configuration>`;
 const put = (xml: string, parent = RESOURCES): CibEdit => ({ edit: "put", parent, element: parseXml(xml) });
@@ -31,6 +32,10 @@ const installed: AgentLookup = async ({ type }) => {
   return readAgentMetadata(`<resource-agent name="${type}"><actions>${actions}</actions></resource-agent>`) ?? "";
 };
 
+/**
+ * `codeOf` gives the code of a change's refusal, or "admitted". The CIB has the epoch 5, and has committed the request
+ * "committed".
+ */
 function harness(resources = primitive("web") + BROKEN) {
   const cib = parseXml(`<cib admin_epoch="0" epoch="5">${configuration(resources)}<status/></cib>`);
   const state = { checks: 0, hasPlugins: true };
@@ -119,6 +124,7 @@ test("refuses a reference to a secret inside a longer value, which nothing would
 const PROMOTABLE = '<meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>';
 const UNIT = '<primitive id="p" class="systemd" type="unit"/>';
 const promotable = (content: string): string => `<clone id="c">${PROMOTABLE}${content}</clone>`;
+/** A resource with a script agent, whose metadata `installed` makes up. */
 const script = (type: string, content = ""): string =>
   `<primitive id="p" class="ocf" provider="lab" type="${type}">${content}</primitive>`;
 const bundle = (content: string, promoted: number): string =>

@@ -17,7 +17,10 @@ interface Fake extends SlotHolder {
   unreadBytes: number;
 }
 
-/** Slots to which these clients have come, in this order. */
+/**
+ * Creates slots with a limit in all (`clients`) and for each owner, and adds the `given` clients in order. By default,
+ * each client has a different owner.
+ */
 function slotsWith(t: TestContext, clients: number, perOwner: number, ...given: Partial<Fake>[]) {
   const slots = new ClientSlots<Fake>({ clients, perOwner });
   t.after(() => slots.close());
@@ -74,6 +77,7 @@ test("without memory for all long requests, the longest proceeds and the others 
   for (const member of members) slots.received(member);
   assert.equal(states(), "held served held served");
 
+  // A client counts as stalled if it has made no progress between two calls.
   slots.evictStalled();
   slots.evictStalled();
   assert.equal(states(), "served evicted served evicted");

@@ -54,6 +54,8 @@ test("an old client's backup loses nothing", () => {
 
 test("each client gets the members of its level", async () => {
   const status = { cluster: "shop", fencingProblems: [], later: 1 };
+  // The result of `status` for a client whose first request was `method`, with this feature level. `isCommand`: the
+  // client is the `systole` command.
   const answerFor = (isCommand: boolean, method: string, level?: number) => {
     const client = new ClientLevel(async () => isCommand);
     client.observe(method, level);

@@ -35,6 +35,7 @@ test("the queue of large requests is bounded, and does not block small ones", ()
   const large = "x".repeat(API_LIMITS.requestBytes);
   const release = readers.hold(large);
   assert.throws(() => readers.hold(large), { code: "too-many-requests" });
+  // `hold` throws if there is no room.
   readers.hold("{}");
   release();
   readers.hold(large);

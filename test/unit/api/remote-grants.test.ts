@@ -1,4 +1,10 @@
 // What an agent on a remote node may write, and what follows from a refusal.
+//
+// A grant (`remote-grants`) lets an agent on a remote node write a cluster property, or an attribute of its peers. A
+// tool that is refused exits with 4, the code for insufficient privileges.
+//
+// The CIBs are written by hand (../model/status/remote-cibs.ts). `member(id, running, isLost)` and `remote(name,
+// running, state)` give the status of a node, with the resources that run there.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -73,6 +79,7 @@ function edited(cib: Element, edits: readonly CibEdit[]): Element {
 }
 
 const degraded = (cib: Element) => degradations(clusterStatus(cib).resources);
+/** Checks the vetoes against putting this node in standby. Rejects if there is a veto. */
 const standby = (cib: Element, node = "r1") =>
   checkVetoes({ who: "test", call: () => assert.fail() }, cib, edited(cib, orThrow(standbyEdits(cib, node)).edits), {});
 
@@ -106,7 +113,7 @@ function hostWith(first: Element): RefusalsHost & RemoteToolDeps["host"] {
   };
 }
 
-/** The owner of r1. */
+/** The member that holds the connection of r1, and runs the tools that the agents there call. */
 function ownerWith(cib: Element) {
   const host = hostWith(cib);
   const refusals = new Refusals(host);
@@ -121,11 +128,15 @@ function ownerWith(cib: Element) {
 
   return {
     host,
+    /** Runs a command line on behalf of the agent of the resource `claimed`. */
     run(line: string, claimed = "db") {
       const [name = "", ...args] = line.split(" ");
       return tools.run({ name, args, resource: claimed, pending: [] }, caller);
     },
-    /** Returns a function that lets the agent succeed, and returns the exit code that the cluster sees. */
+    /**
+     * Begins an operation of db. Returns a function that lets the agent succeed, and returns the exit code that the
+     * cluster sees.
+     */
     begin(action: "start" | "promote" | "demote" | "stop" | "monitor", transitionKey = "1") {
       const common = { resource: { id: "db", class: "ocf", type: "Stateful" }, parameters: {}, meta: {}, timeoutMs: 1 };
       const operation = { ...common, action, transitionKey, operationKey: "", intervalMs: 0, startDelayMs: 0 };
@@ -229,6 +240,8 @@ test("a refusal fails a start or a promotion, also under the next owner, but not
     const { run, begin, host } = ownerWith(cibWith(""));
     const end = begin(action);
     await run(SET_LEADER);
+    // The exit codes of this operation, of the same operation under another owner, and of an operation of a later
+    // transition.
     assert.deepEqual([end(), ownerWith(host.cib).begin(action)(), begin(action, "2")()], [4, 4, 0]);
   }
 });
@@ -306,6 +319,7 @@ test("at its next attach, a daemon does not undo the write of a peer", () => {
   const cluster = new RemoteCluster("r2", { request: () => assert.fail() });
   for (const name of ["lag", "load"]) daemon.step({ type: "attribute", name, value: "1", dampeningMs: 0 }, 0);
 
+  // The cluster's values of the daemon's attributes over time. In the end, a peer has changed `lag` to 2.
   for (const view of [{ load: "0" }, { lag: "1", load: "1" }, { lag: "2", load: "1" }]) {
     const attributes = Object.entries(view).map(([name, value]) => ({ name, value }));
     for (const change of cluster.update({ type: "own-attributes", attributes }))

@@ -57,6 +57,7 @@ function raw(path: string): { readonly socket: Socket; readonly lines: () => Pro
   return { socket, lines: () => ended.then(() => received.trimEnd().split("\n").map(parse)) };
 }
 
+/** An error validator, for an error with this code and a matching message. */
 const coded = (code: ErrorCode, words: RegExp) => (error: unknown) => {
   assert.ok(error instanceof SystoleError, String(error));
   assert.equal(error.code, code, error.message);
@@ -64,7 +65,8 @@ const coded = (code: ErrorCode, words: RegExp) => (error: unknown) => {
   return true;
 };
 const change = { id: "c1", edits: [], who: "me", why: "test" };
-const fence = { id: "r1", request: "cleanup", who: "me" } as const;
+/** The stub's handler never answers this request. */
+const cleanup = { id: "r1", request: "cleanup", who: "me" } as const;
 
 test("requests are served concurrently, and refusals keep their code and message", async (t) => {
   const { path } = await serve(t);
@@ -137,8 +139,8 @@ test("line length and the number of requests are limited", async (t) => {
   assert.match(JSON.stringify(await greedy.lines()), /request-too-large/);
 
   const client = await connectApi(path);
-  for (let i = 0; i < API_LIMITS.requestsInFlight; i += 1) client.call("request", { request: fence }).catch(() => {});
-  await assert.rejects(client.call("request", { request: fence }), coded("too-many-requests", /Wait for a response/));
+  for (let i = 0; i < API_LIMITS.requestsInFlight; i += 1) client.call("request", { request: cleanup }).catch(() => {});
+  await assert.rejects(client.call("request", { request: cleanup }), coded("too-many-requests", /Wait for a response/));
   client.close();
 });
 
@@ -236,7 +238,7 @@ test("a client reports why it cannot connect", async (t) => {
   await assert.rejects(connectApi(file), coded("not-running", /is not a socket/));
   const { path, server } = await serve(t);
   const client = await connectApi(path);
-  const waiting = client.call("request", { request: fence });
+  const waiting = client.call("request", { request: cleanup });
   await server.close();
   await assert.rejects(waiting, coded("connection-lost", /stopped or crashed/));
   assert.ok(!existsSync(path));
@@ -272,12 +274,14 @@ test("a stale socket is replaced; a socket in use or another kind of file is not
     onError: () => {},
   };
   await assert.rejects(openApiServer({ ...options, path }), coded("already-running", /Another process listens/));
+  // A regular file is in the way.
   const file = join(directory, "file.sock");
   writeFileSync(file, "");
   await assert.rejects(openApiServer({ ...options, path: file }), coded("socket-path", /not a socket/));
   const folder = mkdtempSync(join(directory, "ro-"));
   chmodSync(directory, 0o755);
   chmodSync(folder, 0o500);
+  // root could write to the directory despite its mode.
   const root = process.getuid?.() === 0;
   if (root) process.seteuid?.("nobody");
   try {

@@ -1,8 +1,13 @@
+// Tests the limit on the number of resources, which falls as the number of nodes grows.
+//
+// `overCapacity(next, previous, nodes)` gives the reason why a change is refused, if it is.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { aboveMeasuredSize, capacityProblems, isLarge, overCapacity } from "../../../runtime/model/capacity.ts";
 
+/** A CIB with a group of `count` resources, and `remotes` remote nodes. */
 function cib(count: number, constraints = "", remotes = 0) {
   const primitives = Array.from({ length: count }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
   const connections = Array.from(

@@ -1,3 +1,5 @@
+// Tests the graph of what a resource depends on and what depends on it.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
@@ -10,6 +12,10 @@ const order = (first: string, next: string, more = ""): string =>
 const set = (ids: readonly string[], more = ""): string =>
   `<resource_set id="set-${ids[0]}" ${more}>${ids.map((id) => `<resource_ref id="${id}"/>`).join("")}</resource_set>`;
 
+/**
+ * The graph around `id`, with each edge as "primary dependent kind". The resources are a to d and those in `more`, the
+ * group g, and t1 with the template t. The tag cd has c and d.
+ */
 function graphOf(id: string, constraints: string, more: readonly string[] = []) {
   const cib = parseXml(`<cib><configuration><resources>${primitives(["a", "b", "c", "d", ...more])}
 <group id="g">${primitives(["g1", "g2"])}</group><template id="t" class="ocf" provider="systole" type="dummy"/><primitive id="t1" template="t"/>

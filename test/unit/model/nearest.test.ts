@@ -1,3 +1,5 @@
+// Tests the suggestion of the nearest name for a mistyped one.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { didYouMean, nearest } from "../../../runtime/model/nearest.ts";

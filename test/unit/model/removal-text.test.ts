@@ -12,6 +12,7 @@ const primitive = (id: string, inner = "") => `<primitive id="${id}" class="lsb"
 const group = (id: string, ...members: string[]) =>
   `<group id="${id}">${members.map((one) => primitive(one)).join("")}</group>`;
 
+// Each row: the section, its content before and after the change, and the text about what is removed.
 for (const [section, before, after, expected] of [
   [
     "rsc_defaults",

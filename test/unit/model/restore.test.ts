@@ -1,3 +1,8 @@
+// Tests the store that `systole restore` builds from a backup and from the node's present store, if there is one.
+//
+// Safety state is what the cluster records for itself in the configuration, such as the votes, the plugin lock, and the
+// mark of a node that was cut off from its storage.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
@@ -13,7 +18,10 @@ import { restoredSnapshot } from "../../../runtime/model/restore.ts";
 
 const LOCK = "systole-plugin-resource-agent-mine";
 
-/** A store of this primary view, with one service (or none), some properties and some attributes of n3. */
+/**
+ * A store with one service (or none), some properties and some attributes of n3. `primary` is the number of its primary
+ * view: the higher, the newer the store.
+ */
 function store(primary: number, service: string | undefined, properties: object, ofN3: object): LogSnapshot {
   const pairs = (values: object) =>
     Object.entries(values)

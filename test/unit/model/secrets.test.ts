@@ -1,4 +1,6 @@
 // The redacted CIB for read-only users has no secrets, and all that a plan needs.
+//
+// Every secret here contains "kiwi". The agent declares its parameter `pin` as a secret.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,5 @@
+// Tests the states of nodes and resources that the status derives from a CIB.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,6 +20,10 @@ import { statusWithProblems } from "../advice/examined.ts";
 const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const GONE = 'in_ccm="false" crmd="offline" join="down"';
 
+/**
+ * A finished operation with the call id 5. The exit code 0 is success, 1 an error, 7 "not running", 190 "degraded" and
+ * 193 "pending".
+ */
 function operation(name: string, rc: number, more = ""): string {
   return `<lrm_rsc_op id="x_${name}" operation="${name}" interval="0" call-id="5" rc-code="${rc}" op-status="0" ${more}/>`;
 }
@@ -30,6 +36,10 @@ function node(id: number, state: string, histories = ""): string {
   return `<node_state id="${id}" uname="n${id}" ${state}><lrm id="${id}"><lrm_resources>${histories}</lrm_resources></lrm></node_state>`;
 }
 
+/**
+ * A CIB of two nodes, with web in the group shop. `meta` goes into the group, and `options` into the cluster
+ * properties.
+ */
 function cib(states: string, meta = "", options = ""): Element {
   return parseXml(`<cib have-quorum="1" dc-uuid="1"><configuration>
 <crm_config><cluster_property_set id="o">${options}</cluster_property_set></crm_config>

@@ -1,3 +1,5 @@
+// Tests the validation of a CIB: its size limits, the comparison with the previous configuration, and dates in rules.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -81,11 +83,11 @@ describe("sizes", () => {
 
   test("no suggestions are computed for omitted problems", () => {
     const count = CIB_LIMITS.resources;
-    const orders = Array.from({ length: count }, (_, i) =>
+    const colocations = Array.from({ length: count }, (_, i) =>
       element("rsc_colocation", { id: `k${i}`, rsc: `r${i}`, "with-rsc": `missing${i}`, score: "1" }),
     );
     const resources = Array.from({ length: count }, (_, i) => dummy(`r${i}`));
-    const errors = validateCib(cibWith(resources, orders)).filter(({ severity }) => severity === "error");
+    const errors = validateCib(cibWith(resources, colocations)).filter(({ severity }) => severity === "error");
     assert.equal(errors.length, MAX_PROBLEMS + 1);
   });
 });

@@ -1,3 +1,5 @@
+// Tests the values of a CIB: scores, durations, dates, versions, booleans and rules.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";

@@ -1,3 +1,8 @@
+// Tests requests to the agent of a resource (an operator's action or a veto), and the recheck with which an agent asks
+// for an earlier monitor.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
@@ -13,8 +18,9 @@ const CONFIGURATION = `<crm_config><cluster_property_set id="options"><nvpair id
 <operations><op id="watch" name="monitor" interval="10s"/></operations></primitive></resources><constraints/>`;
 
 class Rig extends Cluster {
-  /** Of n1, where `db` runs. */
+  /** The agent calls on n1, where `db` runs. */
   readonly calls: (AgentCall & { readonly atMs: number })[] = [];
+  /** Overrides the agent's answer to a call. Undefined keeps the usual answer. */
   answer: (call: AgentCall) => AgentOutcome | "hang" | undefined = () => undefined;
 
   constructor() {
@@ -27,6 +33,10 @@ class Rig extends Cluster {
     this.view([1, 2, 3]);
   }
 
+  /**
+   * Sends a request, by default the action "reinit". Returns a function that reads its outcome, or the code of its
+   * refusal.
+   */
   ask(request: Partial<AgentRequest> = {}): () => string | undefined {
     const id = `request ${this.nowMs}`;
     const base = { id, resource: "db", verb: "action", meta: { action: "reinit" }, timeoutMs: 60_000 } as const;
@@ -37,6 +47,7 @@ class Rig extends Cluster {
     };
   }
 
+  /** Changes a value of `db`: a parameter (set "p") or a meta attribute (set "m"). */
   set(set: "p" | "m", id: string, value: string): void {
     const name = set === "p" ? "instance_attributes" : "meta_attributes";
     const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "db" }];
@@ -48,6 +59,7 @@ class Rig extends Cluster {
     this.input(1, { type: "change", request: { id: `${id} ${value}`, edits: [edit], who: "test", why: "test" } });
   }
 
+  /** Asks, 1 ms from now, for a monitor within `afterMs`. */
   recheck(afterMs: number): void {
     this.after(1, () => this.input(1, { type: "recheck", resource: "db", afterMs }));
   }
@@ -136,6 +148,7 @@ describe("a recheck", () => {
     rig.run(2000);
     rig.recheck(60_000);
     rig.run(10_000);
+    // The first recheck arrives at 1,001 ms. The second monitor follows the usual 10 s after the end of the first.
     assert.deepEqual(rig.monitorsAtMs, [1301, 11_301 + AGENT_MS]);
   });
 

@@ -1,5 +1,8 @@
 // Tests that while a node is away with its services running, their dependents on other nodes keep running and stay
 // managed.
+//
+// A node is away if it has stopped in maintenance. `Cluster` (cluster.ts) runs whole nodes in virtual time, and the
+// test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +14,7 @@ const clone = (id: string, inner: string, ...flags: readonly string[]) =>
   `<clone id="${id}"><meta_attributes id="${id}-meta">${flags.map((name) => `<nvpair id="${id}-${name}" name="${name}" value="true"/>`).join("")}</meta_attributes>${inner}</clone>`;
 const PRIMARY = clone("first", primitive("db"), "promotable", "notify");
 
-/** `first` runs, or is promoted, on n1. `then` holds web. */
+/** In each stack, the resource `first` runs or is promoted on n1, and `then`, which holds web, is ordered after it. */
 const STACKS = {
   "a primitive": { resources: `${primitive("first")}<group id="then">${primitive("web")}</group>`, action: "start" },
   "a group": {
@@ -22,6 +25,7 @@ const STACKS = {
   "a promoted instance, as a clone": { resources: PRIMARY + clone("then", primitive("web")), action: "promote" },
 };
 
+/** Starts the stack, and then stops n1 in maintenance, so that its services keep running. */
 function withoutN1({ resources, action }: (typeof STACKS)[keyof typeof STACKS], hasFencing: boolean): Cluster {
   const cluster = new Cluster(
     3,
@@ -34,6 +38,7 @@ function withoutN1({ resources, action }: (typeof STACKS)[keyof typeof STACKS], 
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
   cluster.run(1000);
+  // The promotion scores make n1 the primary.
   for (const id of [1, 2]) cluster.input(id, { type: "attribute", name: "master-db", value: `${1000 / id}` });
   cluster.run(2000);
   assert.ok(cluster.where("web").includes("n2"));
@@ -56,6 +61,7 @@ for (const [name, stack] of Object.entries(STACKS)) {
     test(`what starts after ${name} runs on, ${hasFencing ? "with" : "without"} fencing`, () => {
       const cluster = withoutN1(stack, hasFencing);
       assert.deepEqual(operations(cluster), []);
+      // web crashes.
       cluster.node(2).services.delete("web");
       cluster.run(6000);
       cluster.start(1);
@@ -78,6 +84,7 @@ test("when the node that is away is fenced, its services fail over and what depe
   );
 });
 
+/** Restarts the processes of n2 and n3 while n1 is away, so that the status is lost. */
 function restartOthers(cluster: Cluster): void {
   cluster.start(2, 3);
   cluster.view([2, 3]);

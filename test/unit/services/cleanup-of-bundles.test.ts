@@ -1,4 +1,6 @@
 // The cleanup of a bundle, on real node machines and virtual time.
+//
+// `FaultyCluster` has two nodes, on which the agent calls that are listed in `faults` fail.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,7 @@
 // Tests that a cleanup of healthy resources only probes them again, whatever their constraints and whichever probe is
 // slow.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -34,7 +36,7 @@ interface Stack {
   readonly options?: Readonly<Record<string, string>>;
   readonly nodes?: string;
   readonly tags?: string;
-  /** A constraint that is deleted when all runs, so that a new start would happen elsewhere. */
+  /** The id of a constraint that is deleted once everything runs, so that a new start would happen elsewhere. */
   readonly drop?: string;
 }
 
@@ -98,7 +100,7 @@ function started({ resources, constraints = "", options = {}, nodes = "", tags =
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);
-  // Equal scores, and the first node is not the primary.
+  // The promotion scores end up equal. n3 gets its score first, so that the primary is not on the first node.
   for (const id of [3, 2, 1]) {
     for (const name of ["master-db", "master-web"]) cluster.input(id, { type: "attribute", name, value: "10" });
     cluster.run(SETTLE_MS);
@@ -120,6 +122,8 @@ for (const [name, stack] of Object.entries(STACKS)) {
       if (verb === "monitor") probes += 1;
       return undefined;
     };
+    // Every combination of the resource and the node to clean up (undefined means all), and the resource whose probe is
+    // slow.
     const cleanups = ["db", "web", undefined].flatMap((resource) =>
       [cluster.where("db").at(-1), undefined].flatMap((node) =>
         ["db", "web"].map((slow) => ({ resource, node, slow })),

@@ -1,5 +1,8 @@
 // Tests a coordinator failure between the two steps of a cleanup: clearing the history on the nodes, and in the status.
 // The resource must then be probed again, and its old status must not be trusted.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `doubles` lists each
+// start of web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -32,15 +35,16 @@ test("a start that ends during a cleanup is not repeated when the coordinator di
     undefined,
     "the coordinator does not know it yet",
   );
-  let told = 0;
+  // Let the coordinator n1 tell the nodes to clear their histories, and kill it before it sends anything else.
+  let clearsSent = 0;
   cluster.beforeEffect = (id, effect) => {
     if (id !== 1 || effect.type !== "send") return false;
-    if (effect.message.type === "history-clear") told += 1;
+    if (effect.message.type === "history-clear") clearsSent += 1;
     else cluster.kill(1);
     return effect.message.type !== "history-clear";
   };
   cluster.input(1, { type: "request", request: { id: "r1", request: "cleanup", resource: "web", who: "test" } });
-  assert.equal(told, 2, "both others were told to forget");
+  assert.equal(clearsSent, 2, "both others were told to forget");
   assert.equal(cluster.node(1).up, false, "and then nothing was written");
   cluster.run(START_MS);
   cluster.view([2, 3]);
@@ -87,7 +91,8 @@ for (const resource of ["db", "dbs", "web", undefined]) {
       events.filter(({ code, text }) => /fail/.test(code) || /failed/.test(text)),
       [],
     );
-    // What a plan would do if the probes found nothing is not announced: these are probes, and then the monitors.
+    // The only transitions are the probes and then the monitors. The starts that would follow if the probes found
+    // nothing are not announced.
     const counts = events.flatMap(({ text }) => /^transition \d+: (\d+)/.exec(text)?.[1] ?? []).map(Number);
     const probed = resource === undefined ? 3 : 1;
     assert.ok(

@@ -1,4 +1,6 @@
 // A corrected or undone mistake clears the failures that it has caused, and no others.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,6 +22,7 @@ function configuration({ directory = "/srv", timeout = "20s", order = ORDER, rol
     <constraints><rsc_location id="home" rsc="web" node="n1" score="100"/>${order}</constraints>`;
 }
 
+/** A running cluster in which web is ordered after disk, and prefers n1. */
 class Site extends Cluster {
   /** The calls of web that fail, such as "start n1". */
   failing = /^$/;
@@ -33,6 +36,7 @@ class Site extends Cluster {
     this.run(5_000);
   }
 
+  /** Replaces the configuration with one that has these settings. From then on, the calls that match `failing` fail. */
   configure(settings = {}, failing = /^$/) {
     this.failing = failing;
     const element = parseXml(`<configuration>${configuration(settings)}</configuration>`);

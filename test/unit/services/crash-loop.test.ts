@@ -1,4 +1,7 @@
 // Tests a service that keeps crashing beside a healthy primary.
+//
+// The service app runs with the primary of db. `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test
+// supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +10,10 @@ import { Cluster } from "./cluster.ts";
 const primitive = (id: string) =>
   `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-m" name="monitor" interval="5s"/></operations></primitive>`;
 
-/** The nodes that are promoted within 20 minutes, while app crashes on those that are `broken`. */
+/**
+ * The nodes that are promoted within 20 minutes, while app crashes every 4 s on the nodes in `broken`. `scores` has the
+ * promotion scores of n1, n2 and so on.
+ */
 function promotions(broken: readonly number[], scores: readonly number[]): string[] {
   const cluster = new Cluster(
     3,

@@ -1,4 +1,8 @@
 // Tests that a node cut off from its storage by startup fencing needs exactly one reboot.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. A device in the mode
+// "cuts" does storage fencing, and `letIn` has the nodes that it has unfenced. `start` restarts only a node's process,
+// and `boot` its machine.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,6 +26,7 @@ function running(): Cluster {
   return cluster;
 }
 
+/** Powers all nodes off and starts only n1 and n2, which then cut n3 off. */
 function startWithoutN3(cluster: Cluster): void {
   for (const id of ALL) cluster.kill(id);
   cluster.start(1, 2);
@@ -30,6 +35,7 @@ function startWithoutN3(cluster: Cluster): void {
   assert.ok(nodeRecord(cluster.node(1).machine.cib, "3", CUT_OFF) !== undefined && !cluster.letIn.has("n3"));
 }
 
+/** Lets n3 join, and returns whether it is then unfenced. */
 function isLetIn(cluster: Cluster): boolean {
   cluster.view(ALL);
   cluster.run(5000);
@@ -59,6 +65,7 @@ test("a node is unfenced only when its new boot is committed, so an earlier boot
   cluster.view([1, 2]);
   cluster.run(5000);
   const recorded = () => nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT);
+  // The committed boot of n3 at each moment when n1 asks n3 to act. "n3.0" is its first boot, and "n3.1" the next.
   const whenAsked: (string | undefined)[] = [];
   cluster.beforeEffect = (id, effect) => {
     if (id === 1 && effect.type === "send" && effect.to === 3 && /^(operation|device-call)$/.test(effect.message.type))

@@ -1,5 +1,9 @@
 // Tests storage fencing: which nodes are unfenced and when, and that nothing runs twice, or on a node that was cut off
 // and has not rebooted.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running. `doubles` lists each start of web while it ran on another
+// node. A device in the mode "cuts" does storage fencing, and `letIn` has the nodes that it has unfenced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,17 +30,17 @@ function running(more = "", ids = [1, 2, 3]): Cluster {
   return cluster;
 }
 
-const lettings = (cluster: Cluster, sinceMs = 0): string[] =>
+const unfencings = (cluster: Cluster, sinceMs = 0): string[] =>
   cluster.lines.filter(({ atMs, text }) => atMs >= sinceMs && text.includes(" lets in ")).map(({ text }) => text);
 
 test("each node unfences itself once, before anything starts there", () => {
   const cluster = running();
-  assert.deepEqual(lettings(cluster).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
+  assert.deepEqual(unfencings(cluster).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
   const startedMs = cluster.whenDone({ action: "start", resource: "web", node: "n2" }) ?? Number.NaN;
   assert.ok((cluster.whenDone({ action: "let-in", node: "n2", by: "n2" }) ?? Number.NaN) < startedMs);
   assert.match(cluster.xml(1), /name="#digests-all" value="scsi:fence_scsi:[0-9a-f]{32},"/);
   cluster.run(60_000);
-  assert.equal(lettings(cluster).length, 3);
+  assert.equal(unfencings(cluster).length, 3);
 });
 
 test("a node that hung and was cut off exits when it is reachable again, and runs nothing before a reboot", () => {
@@ -57,7 +61,7 @@ test("a node that hung and was cut off exits when it is reachable again, and run
   cluster.start(2);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);
-  assert.deepEqual(lettings(cluster, again), [], "the same boot is not let in");
+  assert.deepEqual(unfencings(cluster, again), [], "the same boot is not let in");
   assert.match(cluster.node(2).exit?.text ?? "", /Reboot n2/);
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
@@ -65,7 +69,7 @@ test("a node that hung and was cut off exits when it is reachable again, and run
   cluster.boot(2);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);
-  assert.deepEqual(lettings(cluster, rebooted), ["n2 lets in n2"]);
+  assert.deepEqual(unfencings(cluster, rebooted), ["n2 lets in n2"]);
   assert.deepEqual(cluster.where("web"), ["n2"]);
   assert.doesNotMatch(cluster.xml(1), /systole-cut-off/);
 });
@@ -203,6 +207,7 @@ for (const remedy of ["the record is accepted", "the node has rebooted"]) {
   test(`if the record of a cut-off is refused, the recovery waits until ${remedy}`, (t) => {
     const cluster = running();
     const { flush } = StatusWriter.prototype;
+    // Replace each status write that has the record with an invalid edit, so that the write is refused.
     const refusal = t.mock.method(
       StatusWriter.prototype,
       "flush",

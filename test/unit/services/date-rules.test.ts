@@ -1,11 +1,15 @@
 // Rules in attribute sets, in a running cluster: the controller and the fencer follow them as the scheduler does,
 // without a change of the CIB.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a node's
+// process is dead or hung, but its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatInstant } from "../../../runtime/model/values/iso8601.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
+/** When the rule `UNTIL_THE_END` stops holding, counted from the start of the cluster. */
 const END_MS = 60_000;
 const UNTIL_THE_END = `<rule id="until"><date_expression id="date" operation="lt" end="${formatInstant((EPOCH_MS + END_MS) / 1000)}"/></rule>`;
 
@@ -36,6 +40,7 @@ function running(properties: string, deviceSets: string): { cluster: Cluster; ad
   return { cluster, addresses };
 }
 
+/** n3 falls silent, and the others fence it. */
 function lose(cluster: Cluster): void {
   cluster.silence(3);
   cluster.view([1, 2]);

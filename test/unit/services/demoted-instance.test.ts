@@ -1,5 +1,7 @@
 // After a switchover, the demoted instance is restarted like the others: on request or for new parameters, and not
 // otherwise.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,8 @@
 // Tests a live migration that fails, or loses a node: a single healthy copy stays, and there are never two.
+//
+// The "machine" is the virtual machine vm. A call is written as its verb and its node, such as "stop n2". `Cluster`
+// (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's power, whereas
+// after `silence` its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +30,11 @@ function migrateAndReconfigure(cluster: Cluster) {
   }
 }
 
-/** The machine is about to leave `source` for n3. n1 coordinates. The call `verb` leaves it on the nodes `left`. */
+/**
+ * Starts a migration of vm from `source` to n3, with n1 as the coordinator. The first call of `verb` fails, or `hangs`,
+ * and leaves vm running on the nodes in `left`. With `partial`, the monitor on n3 reports a failure. With `hasPast`,
+ * earlier migrations are in the history.
+ */
 function migration({
   verb = "migrateTo",
   left = ["n2"],
@@ -71,7 +79,7 @@ function migration({
   cluster.input(2, { type: "change", request: { id: "move", who: "test", why: "test", edits } });
   cluster.run(SETTLE_MS, () => calls.length > 0);
 
-  /** The calls after the first, and where the machine ends. */
+  /** Lets the cluster settle. Returns the calls after the first, sorted, then "->" and the nodes on which vm runs. */
   const settle = () => {
     cluster.run(SETTLE_MS);
     return `${calls.slice(1).toSorted().join(", ")} -> ${cluster.where("vm")}`.trim();
@@ -104,6 +112,7 @@ for (const [options, outcome] of OUTCOMES) {
   });
 }
 
+/** What happens after a migration has failed and vm has stayed on n2, and the outcome. */
 const SEQUELS: Record<string, [(cluster: Cluster) => unknown, string]> = {
   "a cleanup": [
     (cluster) => cluster.input(1, { type: "request", request: { id: "c", request: "cleanup", who: "test" } }),

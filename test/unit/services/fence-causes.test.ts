@@ -1,4 +1,7 @@
 // Every fence records why it happened, and every survivor knows it.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a node's
+// process is dead or hung, but its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +12,7 @@ import { Cluster } from "./cluster.ts";
 const SETTLE_MS = 3_000;
 const ALL = [1, 2, 3];
 
-/** Three nodes, of which these have started; `web` runs on the one named. n1 is the coordinator. */
+/** A cluster of three nodes, of which those in `started` run. `web` prefers `home`, and n1 is the coordinator. */
 function running(home: string, started = ALL): Cluster {
   const options = `<cluster_property_set id="o"><nvpair id="a" name="stonith-action" value="off"/></cluster_property_set>`;
   const resources = `<primitive id="power" class="stonith" type="systole:dummy"/><primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
@@ -24,7 +27,7 @@ function running(home: string, started = ALL): Cluster {
   return cluster;
 }
 
-/** The others go on without it. */
+/** The other nodes form a view without `victim`. */
 function lose(cluster: Cluster, victim: number, how: "silent" | "unreachable" = "silent"): void {
   cluster.view(
     ALL.filter((id) => id !== victim),
@@ -33,7 +36,7 @@ function lose(cluster: Cluster, victim: number, how: "silent" | "unreachable" = 
   cluster.run(SETTLE_MS);
 }
 
-/** The codes in the history of each survivor are these. */
+/** Asserts the distinct causes in the fencing history of each survivor. */
 function assertCauses(cluster: Cluster, victim: number, codes: readonly (string | undefined)[]): void {
   for (const id of ALL.filter((one) => one !== victim)) {
     const history = cluster.node(id).machine.fencingHistory;
@@ -46,6 +49,7 @@ function ask(cluster: Cluster, request: ServiceRequest): void {
   cluster.run(SETTLE_MS);
 }
 
+/** Bans web from its node, and lets the resulting stop fail. */
 function failStop(cluster: Cluster): void {
   cluster.onAgentCall = (_node, { verb, resource }) =>
     verb === "stop" && resource.id === "web"

@@ -21,6 +21,7 @@ function device(id: string, hosts: string, { type = "systole:dummy", meta = {} }
   return `<primitive id="${id}" class="stonith" type="${type}">${sets}</primitive>`;
 }
 
+/** The nodes that cannot be fenced in this configuration. `armed` names the nodes that have armed a watchdog. */
 function uncovered(
   resources: string,
   { properties = {}, constraints = "", levels = "", armed = "", names = NAMES } = {},

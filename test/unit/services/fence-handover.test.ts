@@ -1,5 +1,8 @@
 // Tests that an operator's fence request or confirmation survives a change of coordinator, and lasts no longer than it
 // should.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a node's
+// process is dead or hung, but its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,11 +18,11 @@ function running(stonithAction: string, settings = ""): Cluster {
     `<crm_config>${options}</crm_config><nodes/><resources>${power}</resources><constraints/>`,
   );
   cluster.start(1, 2, 3);
-  show(cluster, [1, 2, 3]);
+  formView(cluster, [1, 2, 3]);
   return cluster;
 }
 
-function show(cluster: Cluster, members: readonly number[]): void {
+function formView(cluster: Cluster, members: readonly number[]): void {
   cluster.view([...members]);
   cluster.run(SETTLE_MS);
 }
@@ -29,6 +32,7 @@ function fence(cluster: Cluster, node: string, action: "off" | "reboot"): void {
   cluster.run(500);
 }
 
+/** Each fence in the history of n2, as "state action cause". */
 function history(cluster: Cluster): string[] {
   return cluster.node(2).machine.fencingHistory.map(({ state, action, cause }) => `${state} ${action} ${cause?.code}`);
 }
@@ -40,14 +44,14 @@ for (const [asked, configured] of [
   test(`${asked} of the coordinator stays that with stonith-action=${configured}`, () => {
     const cluster = running(configured);
     fence(cluster, "n1", asked);
-    show(cluster, [2, 3]);
+    formView(cluster, [2, 3]);
     assert.deepEqual(history(cluster), [`done ${asked} operator`]);
   });
 
   test(`${asked} of a member that is lost during the settle time stays that with stonith-action=${configured}`, () => {
     const cluster = running(configured, `<nvpair id="s" name="pcmk_settle_time" value="2s"/>`);
     fence(cluster, "n3", asked);
-    show(cluster, [1, 2]);
+    formView(cluster, [1, 2]);
     assert.deepEqual(history(cluster), [`done ${asked} operator`]);
   });
 
@@ -55,7 +59,7 @@ for (const [asked, configured] of [
     const cluster = running(configured);
     fence(cluster, "n1", asked);
     cluster.devices.set("power", "fails");
-    show(cluster, [2, 3]);
+    formView(cluster, [2, 3]);
     cluster.devices.delete("power");
     cluster.run(30_000);
     assert.deepEqual([...new Set(history(cluster))], [`failed ${asked} operator`, `done ${asked} operator`]);
@@ -73,7 +77,7 @@ for (const [victim, survivors] of [
     cluster.run(SETTLE_MS);
     cluster.devices.delete("power");
     cluster.silence(victim);
-    show(cluster, survivors);
+    formView(cluster, survivors);
     assert.deepEqual(history(cluster), ["failed off operator", "done reboot silent"]);
   });
 }

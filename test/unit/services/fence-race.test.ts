@@ -1,5 +1,7 @@
 // Tests the fence race of two partitioned nodes: one has enough of a head start to survive, and the configuration can
 // choose which.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +11,10 @@ const SETTLE_MS = 3_000;
 /** Most devices cut the power within this time. */
 const SWITCHING_MS = 4_000;
 
-/** By how much n1 is earlier than n2, which runs `web`, after the connection between them was cut. */
+/**
+ * Partitions the two nodes. Returns how many milliseconds n1 calls the fence device before n2 does: negative if n2 is
+ * first. n2 runs `web`, which has this priority.
+ */
 function leadOfN1(priority: string): number {
   const options = { "stonith-enabled": "true", "priority-fencing-delay": "15s" };
   const set = Object.entries(options).map(

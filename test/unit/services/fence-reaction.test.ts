@@ -1,7 +1,7 @@
 // Tests the ending of a node that still runs after its fence: what it stops, in which order, and how it exits.
 //
-// In a `StorageCluster` (storage-cluster.ts), the services run on n2, and `cutOff` has the other nodes fence n2 from
-// its storage.
+// In a `StorageCluster` (storage-cluster.ts), the services run on n2. `cutOff` lets the process of n2 crash, so that
+// the other nodes fence n2 from its storage. `isMarked` tells whether the CIB records that cut-off.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,8 @@
 // Tests that a partition without quorum, which starts nothing, does not stop a healthy service to make room or to move
 // it.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,7 +34,9 @@ function minority(policy: string, constraints: string, more = ""): Cluster {
   return cluster;
 }
 
+/** If db could start on n4, web would have to make room for it. */
 const DISPLACES = `${prefers("db", "n4", 500)}<rsc_colocation id="apart" rsc="web" with-rsc="db" score="-INFINITY"/>`;
+/** If db could start on n5, web would follow it there. */
 const ATTRACTS = `${prefers("db", "n5", 500)}<rsc_location id="not-n1" rsc="web" node="n1" score="-INFINITY"/><rsc_colocation id="near" rsc="web" with-rsc="db" score="100"/>`;
 
 for (const policy of ["freeze", "ignore"]) {

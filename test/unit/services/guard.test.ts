@@ -1,5 +1,10 @@
 // Tests that clients cannot change safety state: neither the records in the configuration nor the status of an absent
 // node.
+//
+// Safety state is what the cluster records for itself, such as the mark `systole-cut-off` of a node that was cut off
+// from its storage. `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill`
+// cuts a node's power, whereas after `silence` its services keep running. `doubles` lists each start of web while it
+// ran on another node.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -23,6 +28,7 @@ const LOCK = "systole-plugin-resource-agent-mine";
 
 const pair = (name: string, value: string) => `<nvpair id="p-${name}" name="${name}" value="${value}"/>`;
 
+/** A CIB with these cluster properties, and these attributes of n3. */
 function cibOf(properties: string, ofN3: string, resources = WEB): Element {
   return parseXml(
     `<cib><configuration><crm_config><cluster_property_set id="o">${properties}</cluster_property_set></crm_config>
@@ -54,6 +60,7 @@ function after(previous: Element, edits: readonly CibEdit[], { id = "id", why = 
   return "code" in guarded ? guarded.code : records(guarded);
 }
 
+// A kind of record with `mayBeSet` is the operator's setting, and one with `mayVanish` is safe to drop.
 describe("a configuration that replaces the running one", () => {
   for (const kind of SAFETY_STATE) {
     const title = kind.mayBeSet ? `sets ${kind.name}, but does not` : `does not change ${kind.name}, bring it back or`;
@@ -129,8 +136,9 @@ describe("a node that may run a service and cannot be fenced", () => {
     `<crm_config/>${nodes}<resources><primitive id="power" class="stonith" type="systole:dummy"/>${WEB}</resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`;
 
   /**
-   * web runs on n3. "unseen": the others have restarted since, so n3 has no <node_state>. "lost": before it reported
-   * the start.
+   * A cluster in which web runs on n3, which is silent and cannot be fenced. "unseen": the others have restarted since,
+   * so n3 has no <node_state>. "lost": n3 fell silent before it reported the start. `prepare` is called while n3 still
+   * runs.
    */
   function unclean(how: "unseen" | "lost", prepare: (cluster: Cluster) => void = () => {}): Cluster {
     const cluster = new Cluster(3, configuration());
@@ -167,6 +175,7 @@ describe("a node that may run a service and cannot be fenced", () => {
       cluster.input(2, { type: "request", request: { ...about, ...request } });
     };
 
+  /** Ways in which a client might make n3 look safely stopped. */
   const attempts: Readonly<Record<string, (cluster: Cluster) => unknown>> = {
     "a node_state that says down": (cluster) =>
       assert.equal(
@@ -217,6 +226,7 @@ describe("a node that may run a service and cannot be fenced", () => {
 
   it("stays unclean when a configuration from an earlier cluster stop comes back", () => {
     let stopped: readonly CibEdit[] = [];
+    // Save the configuration that a cluster stop would have left, had nothing run on n3.
     const cluster = unclean("unseen", ({ nodes: [first] }) => {
       assert.ok(first !== undefined);
       const idle = applyEdits(first.machine.cib, [

@@ -1,4 +1,8 @@
 // Services that a node leaves running are probed when it returns, although probes are disabled.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running. `doubles` lists each start of web while it ran on another
+// node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +18,8 @@ const ALL: readonly NodeId[] = [1, 2, 3];
 const NO_PROBES = `<nvpair id="o-p" name="enable-startup-probes" value="false"/>`;
 
 /**
- * web runs on n3 and would start on n1 if it counted as stopped. `probes`: every probe since, as "resource on node".
+ * Starts a cluster in which web runs on n3, and would start on n1 if it counted as stopped. `probes` collects every
+ * later probe, as "resource on node".
  */
 function started(options: string, discovery = "always"): { cluster: Cluster; probes: string[] } {
   const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
@@ -41,6 +46,7 @@ function started(options: string, discovery = "always"): { cluster: Cluster; pro
   return { cluster, probes };
 }
 
+/** Does what `systole stop --keep-services` does. */
 function stopKeepingServices(cluster: Cluster, id: NodeId): void {
   cluster.input(id, { type: "attribute", name: "maintenance", value: "true" });
   cluster.input(id, { type: "shutdown" });
@@ -53,6 +59,7 @@ function stopKeepingServices(cluster: Cluster, id: NodeId): void {
   cluster.run(1000);
 }
 
+/** Starts these nodes, and asserts that web has stayed on n3 and that the record of the kept services is gone. */
 function returns(cluster: Cluster, ...ids: NodeId[]): void {
   cluster.start(...ids);
   cluster.view(ALL);

@@ -1,4 +1,6 @@
 // A file system whose disk was missing is started again when the preflight finds the disk, within limits.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,6 +39,7 @@ class Site extends Cluster {
     for (const id of [1, 2]) this.publish(id, finding);
   }
 
+  /** Publishes the result of a node's preflight check of `disk`. */
   publish(id: number, result: Preflight): void {
     const { cib } = this.node(id).machine;
     const moment = momentAt(EPOCH_MS, 0);
@@ -66,6 +69,7 @@ test("each node's failure is cleared when it finds the disk", () => {
 
 test("a failed retry is the last", () => {
   const site = new Site();
+  // The disk is found, but the retry on n1 fails as well.
   site.publish(1, READY);
 
   site.isFailing = false;

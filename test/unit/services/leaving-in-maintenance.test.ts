@@ -1,5 +1,8 @@
 // Tests the usual upgrade: maintenance on, a node's software restarts, maintenance off. The services keep running, are
 // not recovered elsewhere, and no node is fenced.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `doubles` lists each
+// start of web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -15,6 +18,7 @@ import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];
 
+/** Three running nodes, with web on the node `on`. `more` adds cluster properties. */
 function started(fencing: boolean, more = "", on = "n2", alerts = ""): Cluster {
   const pairs = `<nvpair id="o-f" name="stonith-enabled" value="${fencing}"/>${more}`;
   const options = `<crm_config><cluster_property_set id="options">${pairs}</cluster_property_set></crm_config><nodes/>`;
@@ -40,7 +44,7 @@ function property(cluster: Cluster, name: string, value: string): void {
   assert.equal(cluster.answers.get(id)?.outcome, "done");
 }
 
-/** Everything that was done to web or to a node's power since. */
+/** The log lines since `sinceMs` about an action on web or on a node's power. */
 function actionsSince(cluster: Cluster, sinceMs: number): string[] {
   const lines = cluster.lines.filter(({ atMs, text }) => atMs >= sinceMs && /^\w+ web on|switches|dies/.test(text));
   return lines.map(({ text }) => text);
@@ -82,9 +86,9 @@ for (const fencing of [true, false]) {
     for (const id of ALL) cluster.input(id, { type: "shutdown" });
     for (let here = [...ALL]; here.length > 0; ) {
       cluster.run(4000, () => here.some((id) => cluster.node(id).exit !== undefined));
-      const left = here.filter((id) => cluster.node(id).exit === undefined);
-      assert.notEqual(left.length, here.length, `n${here.join(", n")} do not leave`);
-      here = left;
+      const remaining = here.filter((id) => cluster.node(id).exit === undefined);
+      assert.notEqual(remaining.length, here.length, `n${here.join(", n")} do not leave`);
+      here = remaining;
       if (here.length > 0) cluster.view(here, "left");
     }
     cluster.start(...ALL);
@@ -224,6 +228,7 @@ test("a node that was allowed to leave in maintenance, and sees that it has ende
   stop(cluster, 2);
   // The state when it left: the coordinator had recorded that it may leave, with web running.
   const letGo = machine.cib;
+  // Asks the shutdown logic of n2 directly. Returns the text with which it would leave, or undefined if it stays.
   const leaves = (cib: Element) => {
     const parts = {
       kernel: { cib, standing },
@@ -281,6 +286,7 @@ function setPair(cluster: Cluster, path: readonly string[], name: string, value:
   assert.equal(cluster.answers.get(id)?.outcome, "done");
 }
 
+/** Converts steps of the form "NAME" or "NAME ID" into a path below <configuration>. */
 function stepsOf(path: readonly string[]) {
   return ["configuration", ...path].map((step) => {
     const [name = "", id] = step.split(" ");

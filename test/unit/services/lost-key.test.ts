@@ -1,4 +1,8 @@
 // Tests that a node that has lost its key never registers again on that boot, whatever the coordinator knows.
+//
+// The key is the node's registration on the shared disks, as with fence_scsi. In a `StorageCluster`
+// (storage-cluster.ts), the services run on n2, `letIn` has the nodes with a key, and `isMarked` tells whether the CIB
+// records n2 as cut off.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,6 +15,7 @@ function callsOf({ ownCalls }: StorageCluster): string[] {
   return ownCalls.map(({ want = "status", device }) => `${want} ${device.parameters["devices"]}`);
 }
 
+/** Asserts that n2 has no key, has stopped web and exited, and that the others then recover web. */
 function assertEndsUnregistered(cluster: StorageCluster): void {
   assert.ok(!cluster.letIn.has("n2"));
   assert.equal(cluster.node(2).exit?.code, EXIT.config);
@@ -121,6 +126,7 @@ test("an added node changes no key and restarts no service", () => {
 });
 
 test("the services of a release without that memory prove a registration", () => {
+  // Such a release has saved nothing about its key, but n2 has a start record of web.
   const cluster = new StorageCluster();
   cluster.fencingMemories.clear();
   cluster.recordedOn = (id) => (id === 2 ? [{ id: "web", class: "ocf", provider: "systole", type: "dummy" }] : []);

@@ -1,5 +1,9 @@
 // Tests a fence device that reports "off" for a live node. Nothing may run twice where the lie is detectable; otherwise
 // it is noticed as soon as the node returns.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a node's
+// process is dead or hung, but its services keep running. `doubles` lists each start of web while it ran on another
+// node. The device `bar` is the liar: in the mode "reads off", it switches nothing and always reports "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -65,7 +69,7 @@ test("a device that has lied is not used again until a cleanup", () => {
   cluster.run(2_000);
   assert.match(JSON.stringify(cluster.answers.get("f1")), /bar reported n2 as off/);
   cluster.devices.set("bar", "works");
-  // The cleanup after a secret has arrived is no operator's.
+  // A node sends such a cleanup itself when a secret arrives. Only an operator's cleanup restores the trust.
   const id = `${SECRET_REQUEST}1`;
   cluster.input(3, { type: "request", request: { id, request: "cleanup", resource: "bar", who: "n3" } });
   cluster.run(50);

@@ -1,4 +1,7 @@
 // Tests which parameters a recurring monitor gets when they differ from those of the start.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. The agent calls of n2 go
+// to a `Machine` (start-records/machine.ts), which keeps start records and lists its running services as "TYPE:PORT".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +15,10 @@ function attributes(id: string, name: string, value: string, kind = "instance_at
   return `<${kind} id="${id}"><nvpair id="${id}-pair" name="${name}" value="${value}"/></${kind}>`;
 }
 
-/** db is a script agent whose service is identified by its port. A failed monitor gets the node fenced. */
+/**
+ * Starts db on n2 with port 1, and gives its monitor the parameter `name`. db has a script agent (the provider "lab"),
+ * and its service is identified by its port. A failed monitor gets the node fenced.
+ */
 function started(name: string, value: string) {
   const monitor = `<op id="m" name="monitor" interval="10s" timeout="5s" on-fail="fence">${attributes("of-monitor", name, value)}</op>`;
   const sets = attributes("own", "port", "1") + attributes("meta", "is-managed", "true", "meta_attributes");
@@ -28,6 +34,7 @@ function started(name: string, value: string) {
   return { cluster, machine, monitors };
 }
 
+/** Sets the value in an attribute set of db: "own" has the port, and "meta" has is-managed. */
 function set(cluster: Cluster, kind: string, id: string, value: string): void {
   const path = [...DB, { name: kind, id }, { name: "nvpair", id: `${id}-pair` }];
   const edits: CibEdit[] = [{ edit: "set", path, attributes: { value } }];

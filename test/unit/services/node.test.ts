@@ -1,3 +1,9 @@
+// Tests whole nodes through starts, failovers, shutdowns, and the loss of the coordinator.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running. `doubles` lists each start of web while it ran on another
+// node.
+
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -320,9 +326,9 @@ test("the coordinator shuts down, and the last node too", () => {
 });
 
 test("a failed monitor restarts the resource; at migration-threshold it goes elsewhere", () => {
-  const web = primitive("db", { "migration-threshold": "2" }, monitor("db", "1s"));
+  const db = primitive("db", { "migration-threshold": "2" }, monitor("db", "1s"));
   const constraints = `<constraints><rsc_location id="db-on-n3" rsc="db" node="n3" score="50"/></constraints>`;
-  const cluster = running(web, constraints);
+  const cluster = running(db, constraints);
   assert.deepEqual(cluster.where("db"), ["n3"]);
   cluster.node(3).services.set("db", "failed");
   cluster.run(SETTLE_MS);

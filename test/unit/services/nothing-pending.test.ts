@@ -1,6 +1,9 @@
 // Kills the coordinator or changes the view at every point of a transition: before an operation is sent, in transit,
 // while it runs, while its result is in transit, and afterwards. In the end everything runs once, nothing is pending,
 // and the status is correct and equal on all nodes.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `doubles` lists each
+// start of web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,11 +12,12 @@ import { activeResources } from "../../../runtime/services/controller/status/his
 import { IS_QUICK } from "../../runs.ts";
 import { Cluster } from "./cluster.ts";
 
-/** `npm test` samples the points. */
+/** `npm test` tries only every seventh point. */
 const STRIDE = IS_QUICK ? 7 : 1;
 const SETTLE_MS = 3000;
 /** Longer than any timeout: an operation that is pending then is pending forever. */
 const FOR_EVER_MS = 100_000;
+/** How long a partition lasts. */
 const MERGE_AFTER_MS = [0, 2, 8, 40];
 const HALVES = [
   [[1], [2, 3]],
@@ -67,14 +71,14 @@ for (const way of ["kill", "silence"] as const) {
     let points = 0;
     for (let reached = true; reached; points += STRIDE) {
       const cluster = started(true);
-      let left = points;
+      let effectsLeft = points;
       cluster.beforeEffect = (id) => {
-        if (id !== 1 || left-- > 0) return false;
+        if (id !== 1 || effectsLeft-- > 0) return false;
         cluster[way](1);
         return true;
       };
       cluster.run(SETTLE_MS);
-      reached = left < 0;
+      reached = effectsLeft < 0;
       cluster.beforeEffect = undefined;
       const when = `${way} before effect ${points}`;
       cluster.view(reached ? [2, 3] : [1, 2, 3]);
@@ -86,7 +90,10 @@ for (const way of ["kill", "silence"] as const) {
   });
 }
 
-/** Partitions the nodes at one time, and heals after another. Undefined if a node was fenced meanwhile. */
+/**
+ * Partitions the nodes at `atMs`, and heals the partition `againMs` later. Returns undefined if a node was fenced
+ * meanwhile.
+ */
 function divided(
   fencing: boolean,
   halves: (typeof HALVES)[number],
@@ -105,21 +112,21 @@ function divided(
 }
 
 test("members drop out at every moment of a transition and return in the same incarnation", () => {
-  let together = 0;
+  let checkedCount = 0;
   for (const fencing of [true, false]) {
     for (const halves of HALVES) {
       for (let atMs = 0; atMs <= 60; atMs += 3 * STRIDE) {
         for (const againMs of MERGE_AFTER_MS) {
           const cluster = divided(fencing, halves, atMs, againMs);
           if (cluster === undefined || !cluster.nodes.every((node) => node.up)) continue;
-          together += 1;
+          checkedCount += 1;
           const when = `fencing ${fencing}, ${JSON.stringify(halves)} at ${atMs} ms for ${againMs} ms`;
           assertSettled(cluster, [1, 2, 3], when);
         }
       }
     }
   }
-  assert.ok(together > 200 / STRIDE, `${together} times`);
+  assert.ok(checkedCount > 200 / STRIDE, `${checkedCount} times`);
 });
 
 test("a request to a coordinator that steps down is answered", () => {

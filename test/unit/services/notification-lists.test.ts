@@ -1,4 +1,5 @@
-// Notifications: from padded text to lists.
+// Tests `notificationOf`, which turns the `notify_*` meta attributes of a call into lists of instances. In these
+// attributes, a list is separated by spaces, and an empty list is a single space.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

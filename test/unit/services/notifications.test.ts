@@ -1,4 +1,6 @@
 // Tests that clone instances get the notifications of a promotion and of a fence, whenever the plan is replaced.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +10,8 @@ const OPTIONS = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name=
 const CLONE = `<clone id="c"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/><nvpair id="m2" name="notify" value="true"/></meta_attributes><primitive id="db" class="ocf" provider="systole" type="stateful"/></clone>`;
 
 /**
- * Which notifications each node had of the promotion. `scoresAtMs`: when, after its begin, promote sets another score.
+ * The notifications of the promotion that each node gets. `scoresAtMs`: the times, from the beginning of the promote
+ * operation (which takes 500 ms), at which its agent sets another promotion score.
  */
 function notificationsOf(scoresAtMs: readonly number[]): string[] {
   const cluster = new Cluster(3, `${OPTIONS}<resources>${CLONE}</resources><constraints/>`);

@@ -8,6 +8,10 @@ import { recordResult } from "../../../runtime/services/executor/history.ts";
 
 const digest = ({ parameters }: { readonly parameters: object }) => md5Hex(JSON.stringify(parameters));
 
+/**
+ * Records these operations of db, each with its value of the parameter `size`. Returns the entries of the history as
+ * [operation, call id, digest of the parameters].
+ */
 function historyAfter(...steps: (readonly [action: string, size: string])[]) {
   const resource = { id: "db", class: "ocf", provider: "systole", type: "stateful" };
   const history = steps.reduce<Element | undefined>((previous, [action, size], at) => {

@@ -1,4 +1,6 @@
-// Tests which changes by agents cause a new plan.
+// Tests which changes of attributes and records by agents cause a new plan.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -41,6 +43,7 @@ describe("a report, a replication attribute or a shared record", () => {
     cluster.input(2, { type: "record-replace", id: "r", resource: "db", expected: undefined, value: "a" });
     cluster.run(100);
     assert.deepEqual([cluster.answers.get("r")?.outcome, plan()], ["done", before]);
+    // An ordinary attribute does cause a new plan, even beside a passive one.
     set(cluster, 2, "replication-db", "c");
     set(cluster, 2, "pingd", "1");
     cluster.run(100);
@@ -72,7 +75,7 @@ describe("a promotion score that changes in a pre-promote notification", () => {
           isChanged = true;
           const value = changer === chosen ? "-INFINITY" : "1000";
           cluster.after(50, () => set(cluster, changer, "master-db", value));
-          // It returns at the very moment at which its node has the new score.
+          // The notification hangs, and returns at the very moment at which its node has the new score.
           cluster.beforeEffect = (on, effect) => {
             if (on !== changer || effect.type !== "cib" || !JSON.stringify(effect.cib).includes(`"value":"${value}"`))
               return false;

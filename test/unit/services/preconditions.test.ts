@@ -1,4 +1,7 @@
-// Changes whose base is outdated when they reach the coordinator.
+// Tests changes whose base version is outdated when they reach the coordinator.
+//
+// A request says with `tolerates` whose changes it accepts since its base, as long as they touch other elements.
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,6 +27,7 @@ const pair = (name: string, value: string, id = name): CibEdit => ({
   attributes: { name, value },
 });
 
+/** With `asWhole`, the edits are sent as a replacement of the whole configuration. */
 type Write = Pick<ChangeRequest, "who" | "edits" | "tolerates"> & { readonly asWhole?: true };
 
 /** Submits writes that all have the same base, `pauseMs` apart. */

@@ -1,5 +1,8 @@
 // Tests that a rebooted machine needs no fence for its earlier incarnation, and that its new incarnation is not fenced
 // in its place.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `doubles` lists each
+// start of web while it ran on another node. `start` restarts only a node's process, and `boot` its machine.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

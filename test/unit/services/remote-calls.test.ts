@@ -17,7 +17,7 @@ const CALL: DeviceCall = {
 };
 const OFF = { outcome: "power", power: "off" } as const;
 
-/** n2 calls devices for n1. */
+/** The remote calls of n2, which calls fence devices for n1. Its own call ids begin at 101. */
 class Harness {
   readonly effects: NodeEffect[] = [];
   readonly calls: RemoteCalls;
@@ -31,7 +31,7 @@ class Harness {
     this.calls = new RemoteCalls({ name: "n2", nextCallId, emit: (effect) => this.effects.push(effect) });
   }
 
-  /** The incarnation of n1 that is a member; none if absent. */
+  /** Installs a view in which n1 has this incarnation. Without an incarnation, n1 is absent. */
   view(incarnation?: number): void {
     const chain = { primaryNumber: 1, seniority: 1, featureLevel: 6 };
     const members = [{ id: 2, incarnation: 5, ...chain }];
@@ -48,6 +48,7 @@ class Harness {
 test("the requesting incarnation is answered under its own call number", () => {
   const harness = new Harness();
   harness.view(1);
+  // The request comes from node 1, in its incarnation 1.
   harness.calls.begin(1, 1, CALL);
   assert.deepEqual(harness.effects, [{ type: "plugin-call", kind: "fence-device", call: { ...CALL, id: 101 } }]);
   assert.equal(harness.calls.ended(101, OFF), true);

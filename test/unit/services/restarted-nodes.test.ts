@@ -1,4 +1,9 @@
-// Tests a node that has restarted without a clean stop, and reports nothing of it like one of 0.3.0, while its fence device fails.
+// Tests a node that has restarted without a clean stop, while its fence device fails. Like a node of 0.3.0, it sends no
+// report of its restart, so probes cannot replace its fence.
+//
+// `settledCluster` (../advice/forecast/fixtures.ts) starts a simulated cluster, of three nodes by default. After
+// `silence`, a node's process is dead or hung, but its services keep running. `doubles` lists each start of web while
+// it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +35,7 @@ function stop(cluster: Cluster, id: number): void {
   cluster.run(SETTLE_MS);
 }
 
-/** `web` runs on n1, and n3 has crashed and returned. */
+/** `web` runs on n1. The process of the last node (n3 by default) has crashed and started again. */
 function afterCrash({ count = 3, maintenance = false } = {}): Cluster {
   const cluster = settledCluster({ count, resources: service("web"), constraints: location("web", "n1", "50") });
   if (maintenance) setPair(cluster, OPTIONS, "maintenance-mode", "true");

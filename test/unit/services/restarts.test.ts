@@ -1,4 +1,11 @@
 // Tests when probes replace the fence of a member whose process has restarted.
+//
+// A restarted member sends a `RestartReport` (runtime/model/fencing/restarts.ts). `{ since: 1 }` is a flawless report:
+// the member has its start records since its first incarnation.
+//
+// `settledCluster` (../advice/forecast/fixtures.ts) starts a simulated cluster, of three nodes by default. `kill` cuts
+// a node's power, whereas after `silence` its services keep running. `doubles` lists each start of web while it ran on
+// another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +36,10 @@ function members(cluster: Cluster): number[] {
   return cluster.nodes.filter(({ up }) => up).map(({ id }) => id);
 }
 
-/** As in the membership protocol, the earlier incarnation leaves the view before the next one joins. */
+/**
+ * Restarts the process of a node, which then sends `report`. As in the membership protocol, the earlier incarnation
+ * leaves the view before the next one joins.
+ */
 function restart(cluster: Cluster, id: number, report: RestartReport | undefined, joinsAfterMs = 50): void {
   cluster.silence(id);
   cluster.view(members(cluster), "restarted");
@@ -41,6 +51,7 @@ function restart(cluster: Cluster, id: number, report: RestartReport | undefined
   cluster.run(SETTLE_MS);
 }
 
+/** Stops n3 cleanly, so that the quorum needs both remaining nodes. */
 function stopThird(cluster: Cluster): void {
   cluster.input(3, { type: "shutdown" });
   cluster.run(SETTLE_MS, () => !cluster.node(3).up);
@@ -58,6 +69,7 @@ function startThird(cluster: Cluster): void {
 const actionsOf = ({ actions }: Cluster) =>
   actions.map(({ action, node, resource }) => `${action} ${resource ?? node}`);
 const fenced = ({ actions }: Cluster) => actions.filter(({ action }) => action === "power-off").map(({ node }) => node);
+/** The report of a node that is in a crash loop now. */
 const inLoop = (cluster: Cluster) => ({ since: 1, loopEpochSeconds: Math.floor((EPOCH_MS + cluster.nowMs) / 1_000) });
 
 for (const hasSpareVote of [true, false]) {
@@ -113,6 +125,7 @@ for (const [fault, reportOf] of Object.entries(FAULTS)) {
 test("a fence that has been sent is finished, and a node that does not join in time is fenced", () => {
   const cluster = running();
   cluster.devices.set("power", "hangs");
+  // The new incarnation joins only after 1.1 s, when its fence has begun.
   restart(cluster, 2, { since: 1 }, 1_100);
 
   const failedMs = cluster.whenEvent({ code: "fence-failed", node: "n2" }) ?? Number.POSITIVE_INFINITY;
@@ -152,12 +165,12 @@ test("a recorded service that a node of 0.3.0 finds stopped starts nowhere until
 });
 
 test("a fence for a crash loop lapses after the period, and with a clean stop", () => {
-  const patient = running();
-  stopThird(patient);
-  restart(patient, 2, inLoop(patient));
-  patient.run(LOOP_PERIOD_MS);
-  startThird(patient);
-  assert.deepEqual(fenced(patient), []);
+  const waited = running();
+  stopThird(waited);
+  restart(waited, 2, inLoop(waited));
+  waited.run(LOOP_PERIOD_MS);
+  startThird(waited);
+  assert.deepEqual(fenced(waited), []);
 
   const stopped = running();
   stopThird(stopped);
@@ -215,6 +228,7 @@ test("probes disregard unfinished operations after a fence, but not after a late
 });
 
 test("only the third restart within ten minutes is a crash loop, and a clean stop resets the count", () => {
+  // Whether these events end in a crash loop. A number is a restart in that minute, and "stop" is a clean stop.
   const loops = (...starts: (number | "stop")[]) => {
     let log = logAfterStart(undefined, 1, 0);
     for (const [index, minute] of starts.entries())

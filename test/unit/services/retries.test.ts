@@ -1,4 +1,7 @@
 // Tests that repeated failures are retried with backoff, and that the first recovery is immediate.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a node's
+// process is dead or hung, but its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +14,10 @@ function web(monitor: string): string {
   return `<resources><primitive id="web" class="ocf" provider="systole" type="dummy"><operations><op id="web-m" name="monitor" interval="1s" timeout="5s" ${monitor}/></operations></primitive></resources><constraints/>`;
 }
 
-/** Calls of the verb in a minute with this agent, and when the first ones came. */
+/**
+ * Runs one node for a minute, with `agent` overriding the agent's answers. Returns the times of the calls of `verb`,
+ * without probes.
+ */
 function callsOf(configuration: string, verb: string, agent: (call: AgentCall) => AgentOutcome | undefined): number[] {
   const cluster = new Cluster(1, OPTIONS + configuration);
   const calls: number[] = [];

@@ -1,5 +1,7 @@
 // Services that are found running again, after a cleanup or after `stop --keep-services` and a start, are not
 // disturbed.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -21,7 +23,10 @@ class Rig extends Cluster {
   readonly ids: number[];
   readonly home: number;
 
-  /** The promoted `db`, `vip` and `web` run on the node `home`. */
+  /**
+   * The promoted `db`, `vip` and `web` run on the node `home`. `web` needs the attribute pingd, and the resource
+   * `other` the attribute of that name.
+   */
   constructor(count: number, home: number, configuration = CONFIGURATION) {
     super(count, configuration);
     this.ids = this.nodes.map(({ id }) => id);
@@ -182,7 +187,10 @@ describe("a service that is deleted while its node is away", () => {
 });
 
 describe("a service that a probe finds with earlier parameters", () => {
-  /** Until it is stopped or reloaded, as the plugin host reports it. */
+  /**
+   * Makes the probes of web on n2 report that it runs with these earlier parameters, as the plugin host would, until
+   * web is stopped or reloaded.
+   */
   function startedWith(rig: Rig, parameters: Record<string, string>, notes = {}): void {
     rig.onAgentCall = (node, { resource, verb, intervalMs }) => {
       const isProbe = node === "n2" && resource.id === "web" && verb === "monitor" && intervalMs === 0;
@@ -193,6 +201,7 @@ describe("a service that a probe finds with earlier parameters", () => {
 
   for (const [notes, done] of [
     [{}, ["stop", "start"]],
+    // No parameter needs a restart, so a reload is enough.
     [{ restart: [] }, ["reload"]],
   ] as const) {
     it(`gets the change by ${done.join(" and ")} when its node returns, without a failure`, () => {

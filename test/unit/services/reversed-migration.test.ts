@@ -1,4 +1,7 @@
 // Tests a live migration whose plan is aborted while it runs: the machine must neither boot again nor be lost.
+//
+// The "machine" is the virtual machine vm. `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test
+// supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +19,10 @@ const locate = (node: string, score: string): CibEdit => ({
   attributes: { rsc: "vm", node, score },
 });
 
-/** The machine migrates from n2 to n3, and the step `during` is running. n1 coordinates. */
+/**
+ * Starts a migration of vm from n2 to n3, and returns while its slow step `during` runs. n1 is the coordinator. `calls`
+ * collects the actions on vm, and `arrivals` the parameters of each migrateFrom.
+ */
 function migrating(during: AgentCall["verb"]) {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>`;
   const meta = `<meta_attributes id="m"><nvpair id="m-a" name="allow-migrate" value="true"/></meta_attributes>`;
@@ -127,7 +133,7 @@ test("a cleanup does not interrupt a migration", () => {
   assert.deepEqual(calls, THERE);
 });
 
-/** `systole stop --keep-services` */
+/** Does what `systole stop --keep-services` does. */
 function keepServices(cluster: Cluster, id: number): void {
   const attribute = { node: `n${id}`, name: "maintenance", value: "true", dampeningMs: 0, who: "test" };
   cluster.input(id, { type: "request", request: { id: "keep", request: "attribute", ...attribute } });

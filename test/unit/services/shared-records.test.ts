@@ -1,3 +1,8 @@
+// Tests the shared record of a resource: one value for all its instances, which agents replace by compare-and-swap.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";
@@ -18,6 +23,10 @@ function running(): Cluster {
   return cluster;
 }
 
+/**
+ * Asks on this node to replace `expected` with `value`. Returns a function that reads the outcome, or the code of the
+ * refusal.
+ */
 function replace(
   cluster: Cluster,
   node: number,
@@ -37,6 +46,7 @@ function change(cluster: Cluster, edits: readonly CibEdit[]): void {
   cluster.input(1, { type: "change", request: { id, edits, who: "test", why: "test" } });
 }
 
+/** An edit that has nothing to do with the record. */
 const note = (value: string): CibEdit => ({
   edit: "set",
   path: [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "db" }],

@@ -1,4 +1,8 @@
 // A node that has missed a primary view can become the coordinator when all who took part in that view have restarted.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running. `doubles` lists each start of web while it ran on another
+// node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +13,7 @@ test("a stale status of a down node does not count, since the node may have retu
     3,
     `<crm_config/><nodes/><resources><primitive id="power" class="stonith" type="systole:dummy"/><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`,
   );
-  const step = (...ids: number[]) => {
+  const formView = (...ids: number[]) => {
     cluster.view(ids);
     cluster.run(30_000);
   };
@@ -18,20 +22,21 @@ test("a stale status of a down node does not count, since the node may have retu
     cluster.run(5000);
   };
   cluster.start(1, 2, 3);
-  step(1, 2, 3);
+  formView(1, 2, 3);
   cluster.kill(3);
-  step(1, 2);
+  formView(1, 2);
   // n1 is cut off and stops its services, as under a watchdog. It keeps its status, in which n3 is down.
   cluster.devices.set("power", "fails");
-  step(1);
+  formView(1);
   cluster.boot(3);
-  step(2, 3);
+  formView(2, 3);
   confirm("n1");
   assert.deepEqual(cluster.where("web"), ["n3"]);
 
+  // n3 hangs with web running, and n2 reboots. Only n1 has a status now, in which n3 is still down.
   cluster.silence(3);
   cluster.boot(2);
-  step(1, 2);
+  formView(1, 2);
   assert.equal(cluster.node(2).machine.standing?.coordinator, 1);
   assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
   cluster.kill(3);

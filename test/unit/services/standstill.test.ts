@@ -1,5 +1,7 @@
 // Tests `systole cluster stop` and `start` on the nodes: an ordered shutdown, days without power, and a return to the
 // same placement.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -54,7 +56,10 @@ function scattered(nodes: number, count = nodes): Cluster {
 
 const places = (cluster: Cluster) => Object.fromEntries(SERVICES.map((id) => [id, cluster.where(id)]));
 
-/** All services stop, then all nodes leave. */
+/**
+ * Stops all services, lets all nodes leave, and powers them off. With `startsAgain`, the services start by themselves
+ * when all nodes are back.
+ */
 function stopAll(cluster: Cluster, startsAgain: boolean): void {
   const ids = cluster.nodes.map(({ id }) => id);
   change(cluster, 1, editsOf(holdEdits(cluster.node(1).machine.cib, startsAgain)));
@@ -90,6 +95,7 @@ test("everything goes down in order without a move, and days later is back where
 
     cluster.run(2 * DAY_MS);
     const onMs = cluster.nowMs;
+    // At first, only as many nodes are powered on as the quorum needs.
     const first = nodes === 5 ? [4, 2, 5] : nodes === 3 ? [3, 2] : [2, 1];
     for (const id of first) cluster.boot(id);
     cluster.view(first);

@@ -44,7 +44,7 @@ function cibOf(properties: Readonly<Record<string, string>>, resources = "", res
   );
 }
 
-/** Nodes 1 and up, with these feature levels. */
+/** The quorum state of a view of the nodes 1 and up, which have these feature levels. */
 function standingOf(...levels: readonly number[]): QuorumState {
   const members = levels.map((featureLevel, at) => ({
     id: at + 1,
@@ -56,11 +56,13 @@ function standingOf(...levels: readonly number[]): QuorumState {
   return initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1);
 }
 
+/** The code with which the change from `previous` to `next` is refused, if it is. */
 function refusal(previous: Element, next: Element, standing = standingOf(6, 6)): string | undefined {
   const admitted = admitUnfenced({ previous, next }, standing, (cib) => quorumUnder(cib, TWO_NODE));
   return "code" in admitted ? admitted.code : undefined;
 }
 
+/** The CIB after the unfenced mode is switched on or off. */
 function switched(cib: Element, wanted: boolean, force = false): Element {
   const planned = unfencedEdits(cib, wanted, { force });
   const edited = "edits" in planned ? applyEdits(cib, planned.edits) : undefined;
@@ -161,10 +163,13 @@ test("two nodes without fencing are told of the command, unless they are in the 
 
 test("a lone node that learns of its replacement stops its services before it exits", () => {
   const properties = { "systole-unfenced": "force", "stonith-enabled": "false" };
+  // n1 is lost, and n2 runs alone.
   const cluster = Running.settled({ properties }, 2).lose(1).pass(10_000);
   assert.deepEqual([cluster.node(2).machine.standing?.unfenced, [...cluster.node(2).services.keys()]], [true, ["web"]]);
 
   const nodes = NODES.map(({ id, name }) => ({ id, name, votes: 1, links: [`10.0.0.${id}:7405`] }));
+  // n2 reads its files, and then gets the notice from n1 that it was removed. It exits with 78, the code for a
+  // configuration error.
   cluster.input(2, {
     type: "roster",
     report: "files",

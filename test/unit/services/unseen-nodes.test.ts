@@ -1,5 +1,7 @@
 // Tests the startup grace period for nodes that were never seen. Later recoveries and stops do not wait for them again
 // under each new coordinator.
+//
+// `Cluster` (cluster.ts) runs whole nodes in virtual time, and the test supplies their views.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +14,7 @@ const WEB = `<primitive id="web" class="ocf" provider="systole" type="dummy"><op
 const POWER = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
 const ON_N1 = `<constraints><rsc_location id="where" rsc="web" node="n1" score="50"/></constraints>`;
 
-/** Of five nodes these have started, and are in a view. */
+/** A cluster of five nodes, of which those in `ids` have started. They have no view yet. */
 function started(ids: readonly number[], fencing: boolean): Cluster {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="${fencing}"/></cluster_property_set></crm_config><nodes/>`;
   const cluster = new Cluster(5, `${options}<resources>${fencing ? POWER : ""}${WEB}</resources>${ON_N1}`);

@@ -48,6 +48,7 @@ test("a node's configuration that expects too few is refused at the start", () =
   assert.equal(config({ expectedVotes: 2, acceptLoss: true }).quorum.acceptLoss, true);
 });
 
+/** A CIB with this list of votes, such as "1:1 2:1": each node id with its number of votes. */
 function withVoters(voters: string) {
   const pair = `<nvpair id="v" name="systole-voters" value="${voters}"/>`;
   return parseXml(

@@ -1,4 +1,7 @@
 // Tests that the fences for failed stops go one at a time, and never cost the quorum.
+//
+// `settledCluster` (../advice/forecast/fixtures.ts) starts a simulated cluster, of three nodes by default. `doubles`
+// lists each start of web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,6 +29,7 @@ const metaOf = (kind: string, id: string) => [
   { name: "meta_attributes", id: `${id}-meta` },
 ];
 
+/** Lets time pass, and forms a new view whenever a node has been fenced. */
 function settle(cluster: Cluster): void {
   for (let round = 0; round < 4; round += 1) {
     cluster.run(SETTLE_MS);
@@ -41,7 +45,7 @@ function failStops(cluster: Cluster, resource: string): void {
       : undefined;
 }
 
-/** The stop of web has failed on n2, while n3 is stopped. */
+/** Two of three nodes run, and the stop of web has failed on n2. A fence of n2 would cost the quorum. */
 function depleted(operations = "", setup: Partial<Setup> = {}): Cluster {
   const resources = service("web", { priority: "0" }, operations) + service("other");
   const constraints = location("web", "n2", 100) + location("other", "n2", 100);
@@ -64,7 +68,7 @@ for (const [count, victims] of [
 ] as const) {
   test(`a stop that fails on all of ${count} nodes gets ${victims} fenced, one at a time`, () => {
     const cluster = settledCluster({ count, resources: clone("cache", { priority: "0" }) + service("web") });
-    // One plan has all failures.
+    // Planning is slow, so that one plan sees all failures.
     cluster.planMs = 50;
     failStops(cluster, "cache");
     setPair(cluster, metaOf("clone", "cache-clone"), "target-role", "Stopped");

@@ -1,5 +1,9 @@
 // The readiness assessment: its verdicts beside what a simulated cluster really does, and which of its causes are
 // faults.
+//
+// A fault is a cause that the assessment reports as a problem. `settledCluster` (fixtures.ts) starts a simulated
+// cluster, of three nodes by default. `observedSnapshot` is its state with successful device readings and preflight
+// checks, unless a test gives other results.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,10 +18,11 @@ import { location, lose, lossOf, observedSnapshot, pairs, type Setup, service, s
 
 const WEB = { resources: service("web"), constraints: location("web", "n1", 100) + location("web", "n2", 50) };
 const OPTIONS = { timeout: 120_000 };
+/** A failed preflight check. `isContained` means that the start would fail without further harm. */
 const MISSING = { state: "not-ready", reason: "The program is missing.", isContained: true } as const;
 const WITHOUT_RULES = { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false };
 
-/** The verdict for each node, and the faults. */
+/** The verdicts for the loss of n1, n2 and so on, followed by the faults as "code@node". */
 function outcome(snapshot: Snapshot, hasTime?: () => boolean): string {
   const { losses, faults } = runToCompletion(assess(snapshot, hasTime));
   const causes = faults.map(({ code, node }) => (node === undefined ? code : `${code}@${node}`));
@@ -34,6 +39,7 @@ test("a loss is survived only if all that it depends on is verified", OPTIONS, (
     "unknown survives survives",
   );
 
+  // There is time to assess only the first loss.
   const time = [true];
   assert.equal(
     outcome(snapshot, () => time.pop() ?? false),
@@ -54,6 +60,8 @@ const RETRIED = { "start-failure-is-fatal": false };
 const onFail = (policy: string) =>
   service("web", {}, `<operations><op id="web-start" name="start" interval="0" on-fail="${policy}"/></operations>`);
 
+// Each row: the title, the nodes whose preflight fails, the setup, the verdict for the loss of n1, and where web then
+// runs.
 for (const [name, unready, setup, verdict, home] of [
   ["the next node takes over", ["n2"], {}, "survives", ["n3"]],
   ["no node is left", ["n2", "n3"], {}, "fails", []],
@@ -80,6 +88,7 @@ for (const [name, unready, setup, verdict, home] of [
     assert.deepEqual([effects[0]?.to, noted?.[0]?.code], [home, "preflight"]);
     assert.equal(downtime?.isLowerBound, verdict === "fails" ? undefined : true);
 
+    // Compare the prediction with what the cluster really does.
     cluster.onAgentCall = (node, { verb, resource }) =>
       verb === "start" && resource.id === "web" && unready.some((one) => one === node)
         ? { outcome: "error", code: "generic", reason: MISSING.reason }
@@ -93,6 +102,7 @@ for (const [name, unready, setup, verdict, home] of [
 }
 
 test("a failed start is a doubt if it may be fatal, or gets its node fenced", OPTIONS, () => {
+  // A script's failed start is not known to be contained.
   const { isContained: _, ...ofScript } = MISSING;
   assert.equal(lossOf(observedSnapshot(settledCluster(WEB), { n2: ofScript }), "n1").verdict, "unknown");
 

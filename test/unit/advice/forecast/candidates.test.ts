@@ -14,7 +14,7 @@ import type { FailoverReport } from "../../../../sdk/mod.ts";
 import { parseMonitorResult } from "../../../../sdk/monitor-result.ts";
 import { clone, location, lossOf, observedSnapshot, redacted, setAttribute, settledCluster } from "./fixtures.ts";
 
-/** n1 is the primary. */
+/** A snapshot of a cluster in which n1 is the primary of passdb. */
 function running(constraints = ""): Snapshot {
   const resources = clone("passdb", { promotable: true, notify: true });
   const cluster = settledCluster({
@@ -37,11 +37,13 @@ interface State {
   readonly base?: Snapshot;
   /** The id of the node that has the report. */
   readonly reporter?: string;
-  /** Of n2 and n3. */
+  /** The promotion scores of n2 and n3. */
   readonly scores?: readonly (string | null)[];
+  /** Whether the agent keeps a shared record. */
   readonly hasRecord?: boolean;
 }
 
+/** A snapshot in which the agent has reported `failover`. */
 function reporting(failover: FailoverReport | undefined, state: State = {}): Snapshot {
   const { base = ALL, reporter = "1", scores = ["100", "100"], hasRecord = true } = state;
   const { cib } = base.report;
@@ -59,6 +61,10 @@ function reporting(failover: FailoverReport | undefined, state: State = {}): Sna
   return { ...base, report: { ...base.report, cib: redacted(result.cib) } };
 }
 
+/**
+ * The prediction for the loss of a node: the verdict, the effect on passdb, its new nodes, and the codes of all
+ * reasons, doubts and warnings.
+ */
 function fate(snapshot: Snapshot, node = "n1"): string {
   const { verdict, effects, warnings, doubts } = lossOf(snapshot, node);
   const { kind, to, reasons } = effects[0] ?? assert.fail();
@@ -122,6 +128,7 @@ test("writes stall when no replica is left that confirms them", () => {
 });
 
 test("a report with any invalid member, or from a replica, is dropped whole", () => {
+  // Returns the report that is accepted, and the number of problems.
   const parsed = (state: string, failover: unknown) => {
     const result = parseMonitorResult({ state, failover });
     assert.ok(result !== undefined && "problems" in result);

@@ -1,4 +1,7 @@
 // Why a loss is not survived: by design, because of planned work, or because of a defect, which alone is a fault.
+//
+// `settledCluster` (fixtures.ts) starts a simulated cluster, of three nodes by default. `observedSnapshot` is its state
+// with successful device readings and preflight checks, unless a test gives other results.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -32,6 +35,7 @@ const NO_UPLINK = 'attribute="uplink" operation="not_defined"';
 const NEEDS_UPLINK = rule('score="-INFINITY"', NO_UPLINK);
 const nodeWith = (id: number, content: string): string => `<node id="${id}" uname="n${id}">${content}</node>`;
 const cpu = (id: string, count: number): string => pairs("utilization", `${id}-use`, { cpu: count });
+/** Returns a step of a setup that sets these transient attributes. */
 const set =
   (...values: readonly (readonly [node: number, name: string, value: string])[]) =>
   (cluster: Cluster): void => {
@@ -46,7 +50,10 @@ function stop(cluster: Cluster, id: number): void {
   );
 }
 
-/** Of the loss of n1: its verdict and cause, the pinned services, and the faults. */
+/**
+ * Describes the loss of n1: its verdict and cause, the pinned services (which may run on no other node), and the
+ * faults.
+ */
 function outcome(snapshot: Snapshot): string {
   const { losses, pinned = [] } = runToCompletion(predict(snapshot));
   const { verdict, cause, isSurvived } = losses[0] ?? assert.fail();

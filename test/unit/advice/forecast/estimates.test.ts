@@ -24,8 +24,12 @@ test("the downtime of a restart includes the members that stop after a service a
     );
     const common = { kind: "operation", text: "", severity: "info", epochMs } as const;
     const timed = events.map((event) => ({ ...common, ...event }));
-    return estimateInterruptions(cib, graph, timed, epochMs).map((one) => `${one.resource} ${one.durationMs}`);
+    return estimateInterruptions(cib, graph, timed, epochMs).map(
+      (interruption) => `${interruption.resource} ${interruption.durationMs}`,
+    );
   };
+  // Each is down from the beginning of its own stop to the end of its own start. For db, that includes both operations
+  // of disk.
   assert.deepEqual(estimate({ disk: 3_000, db: 2_000, app: 100 }), ["disk 6000", "db 10000", "app 10200"]);
   assert.deepEqual(estimate({ db: 2_000, app: 100 }), [], "the stop of disk is not on record");
 });
@@ -40,7 +44,7 @@ test("a fence counts with the delay that the fencer would wait", OPTIONS, () => 
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_base: "n1:0s;n2:7s" }) }, "n2"), 7_000);
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_max: "10s" }) }, "n2"), 5_000);
 
-  // The standby has the later turn.
+  // In the fence race of two nodes, the node without services has the later turn.
   assert.deepEqual(
     ["n1", "n2"].map((node) => fenceMs({ count: 2 }, node)),
     [6_000, 6_000],

@@ -5,9 +5,10 @@ import { test } from "node:test";
 import { fencingRisksOf } from "../../../../runtime/advice/forecast/fencing-readiness.ts";
 import { device, lossOf, type Setup, settledCluster, snapshotOf } from "./fixtures.ts";
 
+/** A fence device whose id and type are both `type`. */
 const driver = (type: string, parameters = {}) => device(type, parameters).replace("dummy", type);
 
-/** The codes, which what-if and doctor must agree on. */
+/** The codes of the warnings about the loss of n2. Asserts that what-if and doctor have the same warnings. */
 function risksOf(setup: Omit<Setup, "resources">): string {
   const snapshot = snapshotOf(settledCluster({ resources: "", ...setup }));
 

@@ -8,7 +8,7 @@ import { device, lose, lossOf, type Setup, settledCluster, snapshotOf } from "./
 
 type Power = "on" | "off" | "unknown" | undefined;
 
-/** The readings of n1, which is the coordinator, and n2. `undefined` is a failure. */
+/** A device as n1 (the coordinator) and n2 have read it, in that order. `undefined` is a failed reading. */
 function read(id: string, ...powers: Power[]): DeviceStatus {
   const readings = powers.map((power, index) => ({
     from: `n${index + 1}`,
@@ -18,7 +18,10 @@ function read(id: string, ...powers: Power[]): DeviceStatus {
   return { id, type: "systole:dummy", readings };
 }
 
-/** Rates n3. */
+/**
+ * Returns a function that rates n3 from these readings of its devices. Its `prediction` is what what-if says of the
+ * fence.
+ */
 function rater(setup: Partial<Setup> = {}) {
   const snapshot = snapshotOf(settledCluster({ resources: "", ...setup }));
   return (devices: DeviceStatus[], changes: Partial<FencingStatus> = {}) => {
@@ -30,6 +33,7 @@ function rater(setup: Partial<Setup> = {}) {
 
 test("a node is not ready exactly if what-if predicts that its fence fails", () => {
   const rate = rater();
+  // The expected values are the verdict, `isUsable` and the prediction.
   for (const [devices, expected] of [
     [read("power", "on", "on"), ["ready", true, "ready"]],
     [read("power", "on", undefined), ["at risk", false, "ready"]],

@@ -1,4 +1,7 @@
-// Quorum rules, and the causes for which a node cannot be fenced.
+// Tests what the prediction for the loss of a node says about quorum, and about the causes for which the node cannot be
+// fenced.
+//
+// `settledCluster` (fixtures.ts) starts a simulated cluster, of three nodes by default.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,6 +34,7 @@ test("two nodes keep quorum only by the two-node rule, the tie breaker or an arb
   assert.equal(codes(snapshotOf(cluster)), "kept kept");
   assert.equal(codes(snapshotOf(cluster, { quorum })), "lost lost");
   assert.equal(codes(snapshotOf(cluster, { quorum: { ...quorum, autoTieBreaker: true } })), "lost kept");
+  // The report of an earlier release has no quorum rules.
   const { quorum: _, ...older } = snapshotOf(cluster).report;
   assert.equal(codes({ report: older, events: [] }), "unknown unknown");
   const { verdict, isSurvived } = lossOf({ report: older, events: [] }, "n1");
@@ -138,6 +142,8 @@ test("the readings of the nodes that would call a device decide", OPTIONS, () =>
   const cluster = settledCluster({ ...WEB, devices: device("bmc") + device("pdu"), sections: TOPOLOGY("bmc", "pdu") });
   type Reading = { readonly power: "on" | "off" } | { readonly problem: string };
   const [on, broken] = [{ power: "on" }, { problem: "no route" }] as const;
+  // The prediction for the fence of n2: its code, its devices and the warnings. Each device has the readings of n1 and
+  // n3.
   const outcome = (
     bmc: readonly Reading[],
     pdu: readonly Reading[],

@@ -46,12 +46,13 @@ function setScores(cluster: Cluster, ...scores: readonly string[]): void {
   cluster.run(SETTLE_MS);
 }
 
-/** The nodes of the primary, the job and the address. */
+/** The nodes of the primary, of `job` and of the address `read`, with "-" for none. */
 function places(cluster: Cluster): string {
   const primary = cluster.nodes.find(({ up, services }) => up && services.get("db") === "promoted")?.name;
   return [primary, cluster.where("job")[0], cluster.where("read")[0]].map((node) => node ?? "-").join(" ");
 }
 
+/** db is promoted on n1. `job` runs only with a replica, and `read` with a replica or else with the primary. */
 function database(count: number): Cluster {
   const followers = service("job") + service("read", { "follow-carrier": true });
   const address = service("address", { "follow-carrier": true });

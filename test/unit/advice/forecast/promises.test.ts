@@ -29,6 +29,7 @@ const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 1);
 /** In this cluster, the second plan moves a service again, and that displaces another. */
 const DISPLACING_SEED = 84;
 
+/** A random resource as XML, with the id of its outermost element. */
 function drawResource(random: Random, id: string): { readonly top: string; readonly xml: string } {
   const meta = { priority: random.pick([0, 0, 5]), "resource-stickiness": random.pick([0, 1, 200, "INFINITY"]) };
   const load = pairs("utilization", `${id}-use`, { cpu: random.integer(0, 2) });

@@ -52,7 +52,10 @@ const scores =
     for (const [at, value] of values.entries()) setAttribute(cluster, at + 1, "master-keycloak", value);
   };
 
-/** `n1`: the effects of its loss, with the codes of their reasons. `fatal`: the nodes whose loss is not survived. */
+/**
+ * The expected results of each case. `n1`: the effects of the loss of n1, with the codes of their reasons. `fatal`: the
+ * nodes whose loss is not survived.
+ */
 const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; readonly fatal: string }>> = {
   "a group moves, and what is ordered after it restarts": {
     resources: `<group id="shop">${service("disk")}${service("web")}</group>${service("cache")}${clone("ping")}`,
@@ -207,6 +210,9 @@ const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; r
   ),
 };
 
+/**
+ * Applies the predicted effects of a loss to a placement: the nodes of each service, with a star for the promoted role.
+ */
 function predictedPlacement(
   before: ReadonlyMap<string, Set<string>>,
   { node, effects }: NodeLoss,
@@ -273,6 +279,7 @@ test("the downtime is that of the longest chain, and close to the real one", { t
     ...SLOW,
     constraints: location("shop", "n1", 100) + location("mail", "n1", 100) + location("cache", "n2", 100),
   });
+  // Have a node fenced once, so that the duration of a fence is on record.
   lose(cluster, 3);
   cluster.boot(3);
   cluster.view([1, 2, 3]);
@@ -305,10 +312,12 @@ test("without a recorded fence the downtime is a lower bound; starts are known f
     downtime.steps.slice(0, 2).map(({ source }) => source),
     ["configured", "none"],
   );
+  // 6 s: the detection timeout of 1 s, and the starts of disk and web.
   assert.equal(Math.round(downtime.durationMs / 100), 60);
 });
 
 test("batch-limit makes starts wait for each other", { timeout: 120_000 }, () => {
   const { downtime } = lossOf(snapshotOf(settledCluster({ ...SLOW, properties: { "batch-limit": 1 } })), "n1");
+  // 10 s: the detection timeout of 1 s, and the starts of disk, web and mail one after the other.
   assert.equal(Math.round((downtime?.durationMs ?? 0) / 100), 100);
 });

@@ -1,3 +1,9 @@
+// Tests the predictions for the loss of remote nodes, guest nodes, and the members that serve them.
+//
+// The CIBs are written by hand (../../model/status/remote-cibs.ts). `member(id, running, isLost)` and `remote(name,
+// running, state)` give the status of a node, with the resources that run there. By default, n1 holds the connection of
+// r1, which runs web.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assess } from "../../../../runtime/advice/forecast/assess.ts";
@@ -25,7 +31,7 @@ import { observedSnapshot, settledCluster, snapshotOf } from "./fixtures.ts";
 
 const members = settledCluster({ resources: "" });
 
-/** With the probes and digests that a hand-made history lacks. */
+/** Simulates two transitions, which add the probes and digests that a hand-made history lacks. */
 function settled(cib: Element): Element {
   const options = { nowEpochSeconds: 1, md5Hex, failures: [], startFailureFatal: true };
   const step = (now: Element) => runTransition(now, schedule(now, options).graph, options).cib;

@@ -19,7 +19,9 @@ function edited(snapshot: Snapshot, edits: readonly CibEdit[]): Snapshot {
   return { ...snapshot, report: { ...snapshot.report, cib: result.cib } };
 }
 
-/** The code for the loss of n2, if the two nodes read each other so. */
+/**
+ * The code of the prediction for the fence of n2, if the readings of n1 and of n2 (each by the other node) are these.
+ */
 function outlook(snapshot: Snapshot, ofN1: Reading, ofN2: Reading): string {
   const node = (name: string, from: string, reading: Reading) => ({
     name,

@@ -9,6 +9,7 @@ import { basisOf, resultEdits } from "../../../../runtime/model/records/proofs.t
 import { location, lossOf, observedSnapshot, service, settledCluster } from "./fixtures.ts";
 
 const WEB = { resources: service("web"), constraints: location("web", "n1", 100) + location("web", "n2", 50) };
+/** The check cannot tell by design: only a start can. */
 const LIMIT: Preflight = { state: "unknown", reason: "Its disk is not mounted.", needsStart: true };
 const DOUBT: Preflight = { state: "unknown", reason: "The check has timed out." };
 const DEFECT: Preflight = { state: "not-ready", reason: "The program is missing." };
@@ -16,7 +17,10 @@ const DEFECT: Preflight = { state: "not-ready", reason: "The program is missing.
 test("a limit of the check is no doubt, and a proof settles a doubt but no defect", { timeout: 120_000 }, () => {
   const cluster = settledCluster(WEB);
 
-  /** The verdict on the loss of n1, the basis, and the codes of the doubts and warnings. */
+  /**
+   * The verdict on the loss of n1, its basis, and the codes of the doubts and warnings. `onStandby` is the preflight
+   * result of n2, and `provenOn` a node on which a drill has succeeded.
+   */
   const judged = (onStandby: Preflight, provenOn?: string): string => {
     const { report, ...rest } = observedSnapshot(cluster, { n2: onStandby });
     const moment = momentAt(report.epochMs);

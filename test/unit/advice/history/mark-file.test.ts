@@ -10,6 +10,7 @@ import type { Mark } from "../../../../runtime/model/records/availability/marks.
 
 const mark = (epochMs: number): Mark => ({ kind: "disabled", resource: "web", earliestEpochMs: epochMs, epochMs });
 
+/** A file that is full at four lines. `retained` are the marks that the node still has in memory. */
 function fileIn(t: TestContext, retained: readonly Mark[]) {
   const directory = mkdtempSync(join(tmpdir(), "systole-marks-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
@@ -35,6 +36,7 @@ test("a torn line loses no other, and a full file is replaced by the retained ma
 
 test("a failed write is reported once, and made up for", async (t) => {
   const { file, add, path, warnings } = fileIn(t, [1, 2, 3].map(mark));
+  // A directory in place of the file makes the writes fail.
   mkdirSync(path);
   await add(1);
   await add(2);

@@ -1,4 +1,7 @@
 // Which differences between the files of two nodes are faults, which are only shown, and which are none.
+//
+// A survey lists the files of a service on one node. A stray file lies in a surveyed directory, but no declaration or
+// configuration names it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,12 +34,17 @@ const SITE = file("/etc/site");
 const ROOT: SurveyedFile = { path: "/www", kind: "content", state: "present", isDirectory: true };
 const PAGE = file("/www/page", { kind: "content" });
 const PROGRAM = file("/usr/bin/db", { kind: "program" });
+/** A directory that is too large to list, so that only the number of its files is known. */
 const tree = (present: number) => ({ ...ROOT, digest: `${present}`, summary: { present, named: present } });
 const strayTree = (present: number) => ({ ...tree(present), summary: { present, named: 0 } });
 const ETC: SurveyedFile = { path: "/etc", kind: "configuration", state: "present", isDirectory: true };
 const COPY = file("/etc/main.2026", { isUnnamed: true });
 
 type Files = SurveyedFile[];
+/**
+ * The expected differences as "severity code node path", the files of n1 (active) and n2 (standby), and the paths whose
+ * differences the operator has accepted.
+ */
 const CASES: Record<string, [expected: string, active: Files, standby: Files, accepted?: string[]]> = {
   equal: ["", [MAIN, ROOT, PAGE], [MAIN, ROOT, PAGE]],
   "missing on both": ["", [GONE], [GONE]],
@@ -118,6 +126,7 @@ test("each kind of difference has its severity", () => {
   }
 });
 
+/** The differences of db as "severity node", followed by "limited" if something could not be compared. */
 function outcome(...args: Parameters<typeof comparedCib>): string {
   const [comparison] = new Comparisons(comparedCib(...args), MOMENT, ["n1", "n2"]).of("db");
   assert.ok(comparison);
@@ -172,6 +181,7 @@ test("identities are compared where they matter", () => {
     ${pairs("instance_attributes", "fs-i", { directory: "/srv", device: "/dev/sdb" })}</primitive>`;
   const db = '<primitive id="db" class="ocf" provider="systole" type="mariadb"/>';
   const grouped = `<group id="all">${disk}${db}</group>`;
+  // The identity has the id "1" on n1, and `id` on n2. Returns the code of the first fault, or else the outcome.
   const judged = (resources: string, identity: NamedIdentity, id: string | undefined, data: DataLocation[] = []) => {
     const on = (known: object) => ({ entries: [MAIN], identities: [{ ...identity, ...known }], data });
     const lists = { n1: on({ id: "1" }), n2: on(id === undefined ? {} : { id }) };
@@ -247,10 +257,12 @@ test("no node needs the file of an instance that would not start again", () => {
 test("the verdict says what it rests on, and is not good with a missing file", { timeout: 120_000 }, async () => {
   const constraints = location("db", "n1", 100) + location("db", "n2", 50);
   const snapshot = observedSnapshot(settledCluster({ resources: service("db"), constraints }));
+  // n2 has this version of the file, and n1 and n3 have MAIN.
   const listing = (standby: SurveyedFile, cib = snapshot.report.cib) => {
     const lists = { n1: { entries: [MAIN] }, n2: { entries: [standby] }, n3: { entries: [MAIN] } };
     return { ...snapshot, report: { ...snapshot.report, cib: withFiles(cib, lists) } };
   };
+  // Returns the verdict, what it rests on, the faults, and the number of differences.
   const judged = (state: typeof snapshot) => {
     const { verdict, faults, evidence } = runToCompletion(assess(state));
     return [
@@ -269,6 +281,7 @@ test("the verdict says what it rests on, and is not good with a missing file", {
   assert.deepEqual(["n2", "n3"].map(faultsOn), [["missing-file"], []]);
 
   const { cib } = listing(MAIN).report;
+  // A CIB with the result of a drill on n2.
   const recorded = (result: Partial<NodeResult>, state = cib) => {
     const basis = basisOf(state, ["db"], "n2", MOMENT) ?? assert.fail();
     const results = [{ node: "n2", epochMs: 0, basis, ...result }];

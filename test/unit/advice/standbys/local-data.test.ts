@@ -31,6 +31,10 @@ const SHARE: DataLocation = { ...MOUNTED, storage: "shared" };
 const DEVICE: DataLocation = { path: "/dev/vg/db", mountPoint: "/dev/dm-1", storage: "unknown" };
 const LINK: DataLocation = { ...LOCAL, path: "/var/lib/db" };
 
+/**
+ * Each case is a move of db from n1 to n2: the expected code, the resources, and where n1 (`here`) and n2 (`there`)
+ * find the data. A "one" in a title is a file system resource.
+ */
 const CASES: Record<string, [code: string, resources: string, here: Surveyed, there: Surveyed, constraints?: string]> =
   {
     "a local directory": ["local-data", DB, [LOCAL], [LOCAL]],

@@ -23,6 +23,10 @@ function primitive(id, type = "process", parameters = {}) {
     <instance_attributes id="${id}-i">${pairs.join("")}</instance_attributes></primitive>`;
 }
 
+/**
+ * The CIB of n1, with `value` as its preflight attribute. The resources in `running` have started, and the others were
+ * probed as stopped.
+ */
 function cibOf({ resources, constraints = "", properties = "", running = [] }, value) {
   const histories = [...resources.matchAll(/<primitive id="([^"]+)"/g)].map(([, id]) => {
     const [operation, code] = running.includes(id) ? ["start", 0] : ["monitor", 7];
@@ -38,7 +42,10 @@ function cibOf({ resources, constraints = "", properties = "", running = [] }, v
     <transient_attributes id="1"><instance_attributes id="s">${pair}</instance_attributes></transient_attributes></node_state></status></cib>`);
 }
 
-/** A node in virtual time. Each check takes 10 ms, and updates are committed at once. */
+/**
+ * A node in virtual time, on which `pass` lets time pass. A check takes 10 ms, and `answer` gives its result. Updates
+ * are committed at once.
+ */
 function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
   const timers = new Set<{ atMs: number; call: () => void }>();
   const node = { checked: [], writes: [], pendingResources: [], idleAgents: [], mostAtOnce: 0, configurationsRead: 0 };
@@ -112,6 +119,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
   return Object.assign(node, { host, preflights, change, pass, state });
 }
 
+/** The result of a failed check, with the kind of thing that is missing and the paths that the check has used. */
 const lacks = (cause, ...paths) => ({ result: { notReady: "Something is missing.", cause }, paths });
 
 test("only what could be placed here and does not run here is checked", async () => {
@@ -151,6 +159,7 @@ test("the list of slow operations does not cause the resources to be read again,
     { name: "transient_attributes", id: "1" },
     { name: "instance_attributes", id: "s" },
   ];
+  // The cache keys that reading a resource serializes show whether it was read.
   const keys = t.mock.method(JSON, "stringify").mock;
   const causesRead = async (name) => {
     const edit = { edit: "set", path: [...parent, { name: "nvpair", id: name }], attributes: { name, value: "app" } };
@@ -249,6 +258,7 @@ test("a result ends with its definition, and tells nothing about a secret", asyn
 test("a problem is unknown only if an absent dependency could be its cause", async () => {
   const mount = primitive("first", "filesystem", { directory: "/srv/data" });
   const address = primitive("first", "ip-address");
+  // Each row: a stopped resource before app in its group, what the check of app finds, and the published state.
   const cases = [
     [mount, lacks("file", "/srv/data/app"), "unknown"],
     [mount, lacks("file", "/srv/database"), "not-ready"],
@@ -279,6 +289,7 @@ test("an unknown result only needs a start if a dependency is known to supply wh
   const volume = '<primitive id="lv" class="ocf" provider="heartbeat" type="LVM-activate"/>';
   const unsure = (members, ...paths) => ({ result: { unknown: "Unsure.", ...members }, paths });
   const binds = (...addresses) => unsure({ cause: "address", addresses });
+  // As above. An unknown result is a "limit" if only a start can tell more, and otherwise a "doubt".
   const cases = [
     [mount, lacks("file", "/srv/data/app"), "limit"],
     [mount, unsure({ cause: "file" }, "/srv/data/app"), "limit"],
@@ -440,6 +451,7 @@ test("the details of a survey are published only while all members understand th
     await node.pass(1_000);
     return Object.values(JSON.parse(node.writes.at(-1)).surveys);
   };
+  // The feature level 8 has introduced the details.
   assert.deepEqual([await publishedAt(7), await publishedAt(8), await publishedAt(7)], [[plain], [detailed], [plain]]);
 });
 

@@ -1,4 +1,7 @@
 // What a user's rules allow: views, edits made for a view, and the role of a tag.
+//
+// In `sampleCib` (sample.ts), the tag "shop" has the group site with ip and web. db and mail are outside it, and the
+// password of db is "kiwi". `withTag` grants the user ann the role of that tag.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +26,7 @@ const editsOf = (result: EditResult) => ("edits" in result ? result.edits : asse
 const configurationOf = (cib: Element) => childNamed(cib, "configuration") ?? assert.fail();
 const withTag = (cib = sampleCib()) => edited(cib, editsOf(grantEdits(cib, "ann", "shop")));
 
-/** `resources/group=site`, below <configuration>. */
+/** Converts a text such as `resources/group=site` into a path below <configuration>. */
 function pathOf(text: string): CibPath {
   const steps = text.split("/").map((step) => step.split("="));
   return [{ name: "configuration" }, ...steps.map(([name = "", id]) => (id === undefined ? { name } : { name, id }))];

@@ -35,6 +35,7 @@ const SECTIONS = `<nodes><node id="r1" uname="r1" type="remote">${set("r1-i", pa
 <op_defaults><meta_attributes id="d">${pair("d-t", "timeout", "20s")}</meta_attributes></op_defaults>
 <alerts><alert id="chat" path="systole:webhook">${set("chat-i", pair("chat-t", "token", "secret:env:T"))}<recipient id="to" value="ours"/></alert></alerts>`;
 
+/** A CIB in which ann may read everything, and write what the XPath `writable` selects. */
 function cibWith(sections: string, writable: string) {
   const acls = `${role("r", ['read xpath="/cib"', `write xpath="${writable}"`])}<acl_target id="ann"><role id="r"/></acl_target>`;
   return parseXml(`<cib><configuration>${sections}<acls>${acls}</acls></configuration><status/></cib>`);
@@ -56,6 +57,7 @@ function privilegesFor(writable: string): Privileges {
 const isAllowed = (change: Change, writable: string) =>
   "edits" in privilegesFor(writable).judge(editsFor(change, writable));
 
+/** Changes by which a secret would reach a new place. */
 const SPREADING: Record<string, Change> = {
   "a secret of the cluster": ["blue", "secret:cluster:site"],
   "a file": ["blue", "secret:file:/etc/shadow"],
@@ -142,6 +144,7 @@ function mayChange(sections: string, [from, to]: Change, writable = "/cib/config
   return "edits" in privileges.judge([{ edit: "replace-configuration", element }]);
 }
 
+/** Changes by which a grant would reach a new place. */
 const GRANTING: Record<string, Change> = {
   "a new pair": ["<!--flag-->", grant("new", "property:x")],
   "a renamed pair": ['name="colour"', 'name="remote-grants"'],

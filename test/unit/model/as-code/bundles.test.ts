@@ -44,7 +44,7 @@ test("a bundle becomes Pacemaker's element, and its resource is monitored in bot
     assert.ok(xml.includes(part), `${part} in ${xml}`);
 });
 
-/** The export, which must change nothing when it is applied. */
+/** Returns the exported file, and asserts that applying it would change nothing. */
 function exported(configuration: Element): string {
   const cib = element("cib", {}, [configuration]);
   const text = fileText(describeConfiguration(cib, agents), []);

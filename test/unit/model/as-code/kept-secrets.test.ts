@@ -1,4 +1,7 @@
 // An export has no passwords, and each `secret:kept` gets back the value that it stood for, or none.
+//
+// `secret:kept` is the placeholder that an export has in place of a password. Every password here begins with "hidden",
+// and `lost` lists the placeholders for which no value was found.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -33,6 +36,7 @@ const alert = (inner: string): string => `<alerts><alert id="a" path="/bin/tell"
 const recipient = (n: number): string => `<recipient id="to${n}" value="http://user:hidden${n}@host"/>`;
 const monitor = (n: number): string => `<op id="o${n}" name="monitor" interval="${n}s">${plain(set(n))}</op>`;
 
+/** Each row: the title, the XML around the siblings, and two siblings with a password each. */
 const SIBLINGS: readonly (readonly [string, (inner: string) => string, string, string])[] = [
   ["sets with a rule and a fallback", resource, set(1, rule(1)), set(2)],
   ["sets without rules", resource, set(1), set(2)],
@@ -116,8 +120,10 @@ test("a secret is kept when the file has another of its names", () => {
     parameters: withPasswordTypes([code, { ...pin, renamedTo: "code" }]),
   });
   const earlier: Agents = () => ({ timeouts: {}, parameters: [pin] });
+  // The earlier version of the agent knows the later name only from this record.
   const record = `<crm_config><cluster_property_set id="set"><nvpair id="record" name="systole-parameters-db" value='{"renames":{"code":"pin"}}'/></cluster_property_set></crm_config>`;
 
+  // Each row: the name in the cluster, the name in the file, the version of the agent, and the cluster properties.
   for (const [running, wanted, version, properties] of [
     ["pin", "code", renaming, ""],
     ["code", "pin", renaming, ""],

@@ -1,3 +1,5 @@
+// Tests that the export of a configuration leaves out the cluster's own records.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";

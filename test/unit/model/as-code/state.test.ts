@@ -66,6 +66,7 @@ async function after(cib: Element, ...lines: string[]): Promise<Element> {
   return now;
 }
 
+/** What applying the file would do: the number of changes, and the values of the file that are ignored. */
 function planOf(file: string, cib: Element): { changeCount: number; ignored: readonly string[] } {
   const { configuration, ignored } = configurationOf(evaluate(file), cib, agents);
   const running = childNamed(cib, "configuration") ?? element("configuration");

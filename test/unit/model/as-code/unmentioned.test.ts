@@ -19,6 +19,7 @@ function applied(cib: Element, { agent = "fence_scsi", meta = "{}", defaults = "
   return withChildren(cib, [configurationOf(evaluate(file), cib, () => ({ timeouts: {} })).configuration]);
 }
 
+/** A CIB with this default stickiness (`cluster init` sets 1), whose device has got `provides` without the file. */
 function running(stickiness = "1"): Element {
   const first = applied(after(EMPTY, defaultEdits(EMPTY, "resources", "resource-stickiness", stickiness)), {
     defaults: `{ "resource-stickiness": ${stickiness} }`,

@@ -16,6 +16,7 @@ test("replaced, removed, added and moved elements are tested, and no others", ()
     return "wanted" in attributes;
   });
 
+  // For each list in turn: the elements that pass the filter, and those that had to be tested.
   const outcomes = [[a, b], [a, b], [a, c], [a], [a, b, c], [b, c], []].map((list) => {
     tested = "";
     const found = filter(list).map(({ name }) => name);

@@ -1,3 +1,5 @@
+// Tests what a primitive inherits from its template, its group and the defaults.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";

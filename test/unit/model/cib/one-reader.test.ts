@@ -1,4 +1,6 @@
-// Documents that validate without a warning, and on which the readers of the CIB once disagreed.
+// Tests that the scheduler, the quorum rules, the fencer and the status read a CIB alike, on valid documents that could
+// be read in two ways.
+//
 // The controller of a running cluster is in test/unit/services/date-rules.test.ts.
 
 import assert from "node:assert/strict";
@@ -33,6 +35,7 @@ function cibOf(
     <nodes><node id="1" uname="n1"/></nodes><resources>${resources}</resources><constraints/></configuration><status/></cib>`);
 }
 
+/** Whether fencing is enabled at that time, according to each reader. */
 function fencingEnabled(cib: Element, nowEpochSeconds: number): Record<string, boolean> {
   return {
     scheduler: readCluster(cib, { nowEpochSeconds, md5Hex }).definitions.properties.fencingEnabled,

@@ -21,6 +21,7 @@ const properties = (content: string, attributes: string) =>
   `<cluster_property_set ${attributes}>${content}</cluster_property_set>`;
 
 const [X, Y, RESET] = [pair("x"), pair("y"), pair("#default")];
+/** At the time 0 of these tests, the first rule holds and the second does not. */
 const TRUE_RULE = '<rule><date_expression operation="lt" end="1970-01-03"/></rule>';
 const FALSE_RULE = '<rule><date_expression operation="gt" start="1970-01-02"/></rule>';
 const BOOTSTRAP = 'id="cib-bootstrap-options"';
@@ -41,6 +42,7 @@ function read(owners: readonly string[], kind = "meta_attributes") {
   return { assignments, values: effectiveValues(assignments), changes };
 }
 
+/** Each row gives the value of the attribute "a" that wins. X and Y set it to "x" and "y", and RESET to "#default". */
 const SETS: readonly (readonly [description: string, owners: string[], value: string, kind?: string])[] = [
   ["no set", [""], "unset"],
   ["a set of another kind", [set(X)], "unset", "utilization"],
@@ -95,6 +97,7 @@ test("names are listed in the order of precedence of their values", () => {
 });
 
 test("the date rule of an overridden set still announces its change", () => {
+  // The rule begins to hold one second after the first day.
   assert.deepEqual(read([set(FALSE_RULE + X) + set(Y)]).changes, [86_401]);
 });
 

@@ -1,3 +1,5 @@
+// Tests which resources of a configuration define a remote node, a guest node or the node of a bundle's replica.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { memberEntries, remoteNodes } from "../../../../runtime/model/cib/remote-nodes.ts";

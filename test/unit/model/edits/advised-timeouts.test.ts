@@ -1,3 +1,7 @@
+// Tests how the timeouts that an agent advises yield to the default timeout of the cluster.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";

@@ -1,3 +1,5 @@
+// Tests `constraint add`: the sentences that it accepts, how they are listed, and the cycles that it refuses.
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -68,9 +70,11 @@ describe("constraints in sentence syntax", () => {
   });
 });
 
+/** Adds the sentences in order, and returns the constraints as they are listed. */
 const listed = (...sentences: string[]): string[] =>
   constraints(sentences.reduce(withConstraint, CIB)).map(constraintText);
 
+/** Adds the sentences in order. Returns the code with which the last is refused, or "circle" if it closes a cycle. */
 function refusal(...sentences: string[]): string | undefined {
   const before = sentences.slice(0, -1).reduce(withConstraint, CIB);
   const result = addConstraint(before, sentences.slice(-1));

@@ -1,3 +1,7 @@
+// Tests the edits of `resource create` and `resource delete`.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
@@ -99,6 +103,7 @@ describe("a new resource", () => {
 
 describe("deleting a resource", () => {
   test("deletes its constraints too", () => {
+    // The third argument is `force`.
     const done = deleteEdits(CIB, "web", true);
     const text = section(after(CIB, done), "constraints");
     assert.doesNotMatch(text, /"web"|web-with-db|api-apart/);

@@ -1,3 +1,7 @@
+// Tests the edits of the everyday commands: start, stop, move, standby, properties, meta attributes and constraints.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
@@ -177,11 +181,11 @@ describe("resource move and clear", () => {
 
 describe("nodes and the cluster", () => {
   test("standby and online", () => {
-    const empty = after(CIB, standbyEdits(CIB, "n2"));
-    assert.match(section(empty, "nodes"), /<nvpair id="nodes-2-standby" name="standby" value="on"\/>/);
-    const one = after(CIB, standbyEdits(CIB, "N1"));
-    assert.match(section(one, "nodes"), /<instance_attributes id="nodes-1"><nvpair id="nodes-1-standby"/);
-    assert.doesNotMatch(section(after(empty, onlineEdits(empty, "n2")), "nodes"), /standby/);
+    const standbyN2 = after(CIB, standbyEdits(CIB, "n2"));
+    assert.match(section(standbyN2, "nodes"), /<nvpair id="nodes-2-standby" name="standby" value="on"\/>/);
+    const standbyN1 = after(CIB, standbyEdits(CIB, "N1"));
+    assert.match(section(standbyN1, "nodes"), /<instance_attributes id="nodes-1"><nvpair id="nodes-1-standby"/);
+    assert.doesNotMatch(section(after(standbyN2, onlineEdits(standbyN2, "n2")), "nodes"), /standby/);
     const already = onlineEdits(CIB, "n2");
     assert.ok("edits" in already && already.edits.length === 0);
   });
@@ -210,6 +214,7 @@ describe("nodes and the cluster", () => {
       refusal(propertyEdits(CIB, "no-quorum-polcy", "stop")),
       /Did you mean "no-quorum-policy"\? Use --force/,
     );
+    // `true` is --force.
     assert.equal(clusterProperties(after(CIB, propertyEdits(CIB, "site", "x", true)))["site"], "x");
     assert.equal(clusterProperties(after(CIB, propertyEdits(CIB, "systole-site", "x")))["systole-site"], "x");
     assert.match(refusal(propertyEdits(CIB, "stonith-enable", undefined)), /Did you mean "stonith-enabled"/);
@@ -242,6 +247,7 @@ describe("settings of resources", () => {
     );
     assert.match(refusal(metaEdits(CIB, "web", [["is-managed", "maybe"]])), /is-managed="maybe" is not/);
     assert.match(refusal(metaEdits(CIB, "web", [["is-managed", ""]])), /has no meta attribute "is-managed"/);
+    // `true` is --force.
     assert.ok("edits" in metaEdits(CIB, "web", [["is-manged", "false"]], true));
   });
 

@@ -1,3 +1,7 @@
+// Tests the edits that add and remove fencing levels.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";

@@ -1,3 +1,7 @@
+// Tests the operations that `resource create` and `resource update` set, add and remove.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -15,6 +19,7 @@ import { after, section } from "./applied.ts";
 const EMPTY = parseXml(`<cib epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources>
 <template id="t" class="ocf" provider="systole" type="dummy"><operations><op id="t-m" name="monitor" interval="7s" timeout="70s"/></operations></template>
 <primitive id="heir" template="t"/></resources><constraints/></configuration><status/></cib>`);
+/** The timeouts that the agent advises. */
 const ADVISED = { stop: "90s" };
 
 function specs(text = ""): OperationSpec[] {
@@ -23,6 +28,7 @@ function specs(text = ""): OperationSpec[] {
   return read;
 }
 
+/** A CIB with the new resource web, which has the operations in `text`. */
 function created(text = "", clone?: "promotable"): Element {
   const agent = { class: "ocf", provider: "systole", type: "dummy" };
   const request = { id: "web", agent, params: [], meta: [], monitor: "10s", timeouts: ADVISED, on: [] };

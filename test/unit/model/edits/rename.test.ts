@@ -25,7 +25,10 @@ function cibOf({
   <constraints>${constraints}</constraints>${more}</configuration><status/></cib>`);
 }
 
-/** Each has the id wherever it means the resource. A literal "old" means something else. */
+/**
+ * The parts of a CIB for a resource with this id. A literal "old" names something else, such as the node, and must
+ * stay.
+ */
 const CASES: Readonly<Record<string, (id: string) => Parameters<typeof cibOf>[0]>> = {
   "constraints, moves and scores": (id) => ({
     resources: `<primitive id="${id}" ${DUMMY}/>`,
@@ -87,6 +90,7 @@ const pattern = (text: string) => ({
   constraints: `<rsc_location id="l" rsc-pattern="${text}" node="old" score="1"/>`,
 });
 
+// Each row: the title, the parts of the CIB, the new id, and the code of the refusal.
 for (const [name, parts, to, code] of [
   ["a taken id", {}, "old-2nd", "exists"],
   ["an invalid id", {}, "a b", "id"],

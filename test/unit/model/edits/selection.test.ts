@@ -1,3 +1,7 @@
+// Tests commands on several resources, which are selected by --all, a tag or a pattern.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";

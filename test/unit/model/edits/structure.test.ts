@@ -1,3 +1,7 @@
+// Tests the edits that update, group, clone, restart and manage resources.
+//
+// `after` (applied.ts) applies the edits that a command plans, and fails if they are refused or the result is invalid.
+
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
@@ -11,6 +15,7 @@ import { after, section } from "./applied.ts";
 
 const primitive = (id: string, inner = ""): string =>
   `<primitive id="${id}" class="ocf" provider="systole" type="dummy">${inner}<operations><op id="${id}-m" name="monitor" interval="10s" timeout="5s"/></operations></primitive>`;
+/** An entry of a resource's history, with the exit code `rc`. */
 const ran = (id: string, task: string, rc: string, interval = "0"): string =>
   `<lrm_rsc_op id="${id}_last_${interval}" operation="${task}" interval="${interval}" rc-code="${rc}" op-digest="d" op-restart-digest="r"/>`;
 
@@ -54,6 +59,7 @@ describe("resource update", () => {
   });
 
   test("changes the monitor of each role, adds one, and removes all", () => {
+    // `true` makes the clone promotable.
     const promotable = after(CIB, cloneEdits(CIB, "db", true));
     const text = section(after(promotable, updateEdits(promotable, "db-clone", { monitor: "5s" })), "resources");
     assert.match(text, /interval="5s" timeout="5s" role="Promoted"/);

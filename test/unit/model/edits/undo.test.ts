@@ -14,7 +14,10 @@ function cib(resources: string, constraints = "", attributes = ""): Element {
   );
 }
 
-/** The CIB after the undo, or the reason for its refusal. */
+/**
+ * Undoes the change from `before` to `after`, when the CIB is `now`. Returns the resulting XML, or the reason for the
+ * refusal.
+ */
 function undone(before: Element, after: Element, now: Element): string {
   const result = undoEdits(7, { before, after, now });
   if ("refused" in result) return result.refused;
@@ -90,7 +93,7 @@ test("without later changes, an undo restores any change exactly", () => {
     ),
     children,
   });
-  const result = tree.map((groups) => {
+  const document = tree.map((groups) => {
     const children = groups.map((group) =>
       element(
         "group",
@@ -101,7 +104,7 @@ test("without later changes, an undo restores any change exactly", () => {
     return element("cib", {}, [element("configuration", {}, [element("resources", {}, children)])]);
   });
   fc.assert(
-    fc.property(result, result, (before, after) => {
+    fc.property(document, document, (before, after) => {
       assert.equal(undone(before, after, after), formatXml(before));
     }),
     { numRuns: 300, seed: 4 },

@@ -58,6 +58,7 @@ function refusal(result: EditResult): string {
   return result.refused;
 }
 
+/** A CIB whose lock has the resource agent "blinker" in version "a". */
 const added = applied(EMPTY, addPluginEdits(EMPTY, "resource-agent", "blinker", version("a")));
 
 test("an entry round-trips through its own set, with sorted patterns", () => {
@@ -134,6 +135,7 @@ test("a name shared by two kinds must be qualified", () => {
   assert.match(refusal(rollbackPluginEdits(both, "blinkr")), /Did you mean "blinker"\?/);
 });
 
+/** Unreadable entries: the title, and the name and value of the property. */
 const BAD: readonly (readonly [string, string, string])[] = [
   ["no JSON", "systole-plugin-resource-agent-x", "{"],
   ["not an object", "systole-plugin-resource-agent-x", "[]"],

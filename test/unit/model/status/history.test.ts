@@ -6,7 +6,10 @@ import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { readHistory } from "../../../../runtime/model/status/history.ts";
 import { recordPending, recordResult } from "../../../../runtime/services/executor/history.ts";
 
-/** Without a result, it is pending. */
+/**
+ * An operation with its exit code. Without a result, it is pending. 0 is success, 1 an error, 7 "not running", 8
+ * "promoted" and 9 "failed while promoted".
+ */
 type Call = readonly [action: string, result?: number, expected?: number, intervalMs?: number];
 
 function statusAfter(...calls: Call[]) {

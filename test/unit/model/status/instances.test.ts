@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "../../../../runtime/model/status/instances.ts";
 
+/** An entry of a history, with its call id and exit code. A status of -1 means pending. */
 const op = (id: string, operation: string, call: number, rc: number, status = 0): string =>
   `<lrm_rsc_op id="${id}_${operation}" operation="${operation}" call-id="${call}" rc-code="${rc}" op-status="${status}" interval="0"/>`;
 

@@ -18,6 +18,7 @@ test("a probe with wrong parameters, or without its agent, is stopped; one that 
     const { resources, nodes } = clusterStatus(probed(rc));
     return [resources[0]?.activities, nodes[0]?.running];
   };
+  // The exit code 2 is "invalid parameters", 5 "not installed", 7 "not running", and 1 a generic error.
   assert.deepEqual(stateOf(2), stateOf(7));
   assert.deepEqual(stateOf(5), stateOf(7));
   assert.notDeepEqual(stateOf(1), stateOf(7));

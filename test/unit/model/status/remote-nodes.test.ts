@@ -1,3 +1,9 @@
+// Tests how the status shows remote and guest nodes, and the services on them.
+//
+// The CIBs are written by hand (remote-cibs.ts). `member(id, running, isLost)` and `remote(name, running, state)` give
+// the status of a node, with the resources that run there. A "!" after a resource means that its monitor has failed. By
+// default, n1 is the owner of r1: it holds the connection. r1 runs web.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
@@ -17,6 +23,7 @@ import { unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts
 import { statusWithProblems } from "../../advice/examined.ts";
 import { BUNDLE, GUEST, member, type Parts, pairs, power, R1, remote, remoteCib, resource } from "./remote-cibs.ts";
 
+/** The status at `epochMs`, with the node `name`. `state` has the state of that node and of its connection. */
 function examine(parts: Parts, name = "r1", epochMs = 0) {
   const cib = remoteCib(parts);
   const unfenceable = runToCompletion(unfenceableNodes(cib, lastWritten(cib), ["n1", "n2", "n3"]));
@@ -145,6 +152,7 @@ test("agents see remote nodes, and the instances there", () => {
   ]);
 });
 
+/** When the ownership of the remote node was issued. */
 const ISSUED_MS = 1_000_000;
 const SESSION = `node_fenced="0" expected="member" systole-epoch="${ISSUED_MS}"`;
 const KINDS = [
@@ -154,7 +162,7 @@ const KINDS = [
 ];
 
 for (const { name, service, resources, host } of KINDS) {
-  /** What each reader makes of the service. */
+  /** What each reader makes of the service. `owner` is the status of n1, and `state` that of the remote node. */
   const shown = (owner: string, state: string, epochMs: number, properties = {}) => {
     const states = [owner, member(2, ["power", ...host]), member(3), state];
     const parts = { resources: [power("n1 n2 n3 r1"), ...resources], constraints: "", states, properties };

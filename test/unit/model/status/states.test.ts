@@ -1,3 +1,7 @@
+// Tests the one word with which the status sums up the state of a resource or a node.
+//
+// `statusWith` (statuses.ts) builds the status of three healthy nodes, with the given changes.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { replicationOf } from "../../../../runtime/model/status/replication.ts";

@@ -27,6 +27,10 @@ const START = parseXml(`<configuration>
 <tags><tag id="tag"><obj_ref id="a"/></tag></tags>
 </configuration>`);
 
+/**
+ * The index of a child on each level. In START, [0] is <crm_config>, [1] <nodes>, [2] <resources> and [3]
+ * <constraints>.
+ */
 type Path = readonly number[];
 
 function paths(element: Element, above: Path = []): Path[] {
@@ -129,7 +133,10 @@ test("both validations refuse the same changes, after any history", () => {
   assert.ok(good > 300 && bad > 1000, `${good} good and ${bad} bad changes`);
 });
 
-/** A validated configuration of `count` resources. */
+/**
+ * A configuration with `count` more resources, and a validator that has validated it. `advanceTo` then returns whether
+ * that validator accepts the next configuration without a full validation.
+ */
 function known(count: number): { readonly known: IncrementalValidator; readonly configuration: Element } {
   const resources = Array.from({ length: count }, (_, index) => at(START, [2, 2]).attributes && primitive(index));
   const configuration = replaced(START, [2], {

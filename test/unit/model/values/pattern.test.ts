@@ -5,11 +5,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MAX_STEPS, readPattern, readResourcePattern } from "../../../../runtime/model/values/pattern.ts";
 
+/** The match followed by its groups, undefined without a match, or "fault" if the pattern is refused. */
 function parts(pattern: string, text: string): readonly (string | undefined)[] | string | undefined {
   const read = readPattern(pattern);
   return "fault" in read ? "fault" : read.match(text);
 }
 
+/** Each row: the pattern, the text, and the expected parts. */
 const CASES: readonly (readonly [string, string, readonly (string | undefined)[] | undefined])[] = [
   ["^db[[:digit:]]+$", "db12", ["db12"]],
   ["db\\d", "db1", undefined],

@@ -1,3 +1,5 @@
+// Tests the evaluation of rules: comparisons of node attributes, dates, and expressions about resources and operations.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
@@ -12,6 +14,10 @@ function holds(condition: Element, input: Partial<RuleInput> = {}): boolean {
   return ruleHolds(rule, { nowEpochSeconds: NOON, zoneMinutes: 0, resolve: (part) => part, ...input });
 }
 
+/**
+ * Whether the comparison holds on a node whose attribute has the value `actual`. The resource has the parameter
+ * needed=8.
+ */
 function compares(actual: string | undefined, operation: string, value?: string, more: Attributes = {}): boolean {
   const nodeAttributes = new Map(actual === undefined ? [] : [["size", actual]]);
   const resourceParameters = new Map([["needed", "8"]]);
@@ -55,6 +61,7 @@ test("a malformed condition does not hold", () => {
 });
 
 test("a date reports the first second at which its result is another", () => {
+  // Returns whether the condition holds at noon, followed by the seconds until that changes, if it ever does.
   const evaluate = (attributes: Attributes, ...children: Element[]) => {
     const changes: number[] = [];
     const changesAt = (epochSeconds: number) => changes.push(epochSeconds - NOON);

@@ -1,3 +1,5 @@
+// Tests the helpers for the wording of messages.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { abridged, capitalized, counted, listed, nodeName } from "../../../../runtime/model/values/wording.ts";

@@ -1,4 +1,7 @@
 // Tests which node sends which alerts, in whole clusters under virtual time.
+//
+// `Cluster` (../cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,6 +27,7 @@ interface Delivery {
 class Harness {
   readonly cluster: Cluster;
   readonly told: Delivery[] = [];
+  /** The calls without an alert, by which a node checks that it could deliver. Each is "node sink". */
   readonly checked: string[] = [];
 
   constructor(alerts = OPS, count = 3) {
@@ -45,13 +49,17 @@ class Harness {
     this.cluster.run(3_000);
   }
 
-  /** The alerts since the last call, as `SENDER: KIND ...`, sorted. */
+  /**
+   * Takes the alerts since the last call, as "SENDER: TEXT", sorted. A test calls it without using the result to
+   * discard the alerts so far.
+   */
   words(kind?: Alert["kind"]): string[] {
     const taken = this.told.splice(0).filter(({ alert }) => kind === undefined || alert.kind === kind);
     return taken.map(({ by, alert }) => `${by}: ${formatAlert(alert)}`).sort();
   }
 }
 
+/** A short text for an alert. That of an operation has its exit code and the expected one, such as "7/0". */
 function formatAlert(alert: Alert): string {
   switch (alert.kind) {
     case "node":

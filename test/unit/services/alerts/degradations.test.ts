@@ -21,7 +21,7 @@ function running(alerts = ALERTS) {
   cluster.run(CATCH_UP_MS + 5_000);
   const sent: Alert[] = [];
   cluster.onAlertCall = (_, { alert }) => void (alert && sent.push(alert));
-  /** The alerts that follow within that time. */
+  /** Publishes a report of web's agent, lets time pass, and returns the alerts that were sent. */
   const report = (reported: Report, forMs = 2 * RECOVERY_DELAY_MS, node = 2): Alert[] => {
     cluster.input(node, { type: "attribute", name: reportAttribute("web"), value: reportText(reported) });
     cluster.run(forMs);
@@ -30,6 +30,7 @@ function running(alerts = ALERTS) {
   return { cluster, report };
 }
 
+/** The main fields of an alert. The exit code 190 means "degraded". */
 function facts(alert: Alert): unknown {
   if (alert.kind !== "resource") return alert.kind;
   const { sender, operation, intervalMs, rc, ok, degraded, reason } = alert;

@@ -1,4 +1,7 @@
 // The filter `failures-only`, in whole clusters under virtual time.
+//
+// An alert about a resource is summarized as "operation resource exit-code". An outage is sent as a monitor with the
+// code 7 (not running), a degradation with 190, and the end of either with 0.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +31,10 @@ function summary(alert: Alert): string {
   return alert.kind;
 }
 
-/** Three nodes with the recipients `pager`, which has the filter, and `all`. */
+/**
+ * Three nodes with the recipients `pager`, which has the filter and the further `settings`, and `all`. Returns the
+ * summaries that each has received.
+ */
 function started(resources: string, constraints = "", prepare: (cluster: Cluster) => void = () => {}, settings = "") {
   const alerts = `<alert id="pager" path="systole:webhook">${meta("pager", "failures-only", "true")}${settings}</alert><alert id="all" path="systole:webhook"/>`;
   const power = '<primitive id="power" class="stonith" type="systole:dummy"/>';
@@ -117,6 +123,7 @@ test("a failover at risk is a failure, and the end of the risk is none", () => {
 test("outage-ends sends the end of a risk and of a degradation, unless they were only planned", () => {
   const settings = meta("ends", "outage-ends", "true");
   const { cluster, pager } = started(service("db"), ban("db", "n2") + ban("db", "n3"), undefined, settings);
+  // Announces a risk once for each argument (true: as planned), and then its end. Returns the number of pages.
   const pagesOfRisk = (...plans: boolean[]): number => {
     for (const isPlanned of plans) cluster.input(1, { type: "risk", change: { atRisk: true, isPlanned, text: "" } });
     cluster.input(1, { type: "risk", change: { atRisk: false, text: "" } });

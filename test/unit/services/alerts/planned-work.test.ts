@@ -1,4 +1,7 @@
 // What planned work excuses and for how long: in the alerts, the status and the availability record of a whole cluster.
+//
+// Planned work is what an operator does on purpose, such as a standby. It excuses a degraded service for CATCH_UP_MS,
+// and a service that does not serve for INTERRUPTION_MS. SLOW_MS limits the excuse for a slow operation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,6 +30,7 @@ const CONFIGURATION = `<crm_config/><nodes/>
 <alerts><alert id="all" path="systole:webhook"/><alert id="pager" path="systole:webhook">
 <meta_attributes id="m"><nvpair id="m-1" name="failures-only" value="true"/></meta_attributes></alert></alerts>`;
 const WEB_AFTER_DB = '<rsc_order id="o" first="db-clone" then="web"/>';
+/** The same with a single db, which prefers n1. */
 const ONE_DB = CONFIGURATION.replace(/<(.?)clone/g, "<$1group").replace(
   "</constraints>",
   '<rsc_location id="d" rsc="db" node="n1" score="500"/></constraints>',
@@ -34,7 +38,7 @@ const ONE_DB = CONFIGURATION.replace(/<(.?)clone/g, "<$1group").replace(
 const BEHIND = { degraded: "behind" };
 const BLOCKED = { degraded: "commits wait", unavailable: "commits wait" };
 
-/** `db` runs everywhere, and `web` on n1, which has a witness. */
+/** A cluster in which `db` runs everywhere and `web` on n1. n1 has a witness, which writes the availability record. */
 function settled(constraint = "", configuration = CONFIGURATION) {
   const cluster = new Cluster(3, configuration.replace("<constraints>", `<constraints>${constraint}`));
   const now = () => Math.round(EPOCH_MS + cluster.nowMs);
@@ -82,8 +86,10 @@ function settled(constraint = "", configuration = CONFIGURATION) {
     cluster,
     now,
     set,
+    /** The values that n1 has written to its attribute of slow operations. */
     slowWrites,
     record: () => record.record,
+    /** Lets the next monitor of each of these resources fail on n1. */
     failOnce(...ids: string[]): void {
       const failing = new Set(ids);
       cluster.onAgentCall = (node, { verb, resource }) =>
@@ -98,13 +104,16 @@ function settled(constraint = "", configuration = CONFIGURATION) {
       cluster.input(1, { type: "change", request: { id: `${now()}`, edits, who, why: "" } });
       cluster.run(2_000);
     },
+    /** The senders of the degradation alerts that the recipient with `failures-only` has got. */
     pages: () => degradations["pager"]?.map(({ sender }) => sender),
+    /** The `planned` flag of each degradation alert that the unfiltered recipient has got. */
     flags: () => degradations["all"]?.map(({ planned }) => planned),
-    /** After a successful monitor of this resource. */
+    /** Records a successful monitor of this resource, and returns the kinds of the faults of all incidents. */
     incidents(id = "db"): string[] {
       marks.add(witness.monitored(id, "promoted", now(), now()));
       return record.record.incidents.flatMap(({ faults }) => faults.map(({ kind }) => kind));
     },
+    /** The codes of the critical problems in the status. */
     critical(): string[] {
       const plannedWork = machine.plannedWork(now());
       const status = { ...statusWithProblems(machine.cib, machine.standing), ...(plannedWork && { plannedWork }) };
@@ -366,6 +375,7 @@ test("resources that fail together are one incident only if one depends on the o
   const counts = [WEB_AFTER_DB.replace("/>", ' kind="Optional"/>'), ""].map((constraint) => {
     const { failOnce, record, incidents } = settled(constraint);
     failOnce("db", "web");
+    // The number of faults, and the number of incidents.
     return [incidents().length, record().incidents.length];
   });
   assert.deepEqual(counts, [

@@ -1,3 +1,5 @@
+// Tests the delivery queue of one alert recipient: its order, its retries, and the alerts that it drops.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -38,7 +40,10 @@ function alert(sequence: number): Alert {
   };
 }
 
-/** A delivery as text. */
+/**
+ * A call as text: the sequence number of its alert, "dropped N" for a count of dropped alerts, or "check" for a call
+ * without an alert.
+ */
 function formatCall(call: AlertCall | undefined): string {
   if (call === undefined) return "nothing";
   if (call.alert === undefined) return "check";
@@ -48,6 +53,7 @@ function formatCall(call: AlertCall | undefined): string {
 const ERROR: AlertOutcome = { outcome: "error", reason: "no answer" };
 const DONE: AlertOutcome = { outcome: "done" };
 
+/** A recipient whose first check has succeeded. `answer` ends the call in flight. */
 class Harness {
   nowMs = 0;
   readonly calls: AlertCall[] = [];

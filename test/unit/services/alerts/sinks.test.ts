@@ -1,3 +1,5 @@
+// Tests how the <alerts> section is read into sinks: one for each recipient, or for an alert without recipients.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -99,6 +101,7 @@ test("select chooses the kinds of alert and the attributes", () => {
   const all = select("<select_attributes/><select_resources/>");
   assert.ok(all);
   assert.deepEqual([isWanted(all, "attribute", "cpu"), isWanted(all, "resource", undefined)], [true, true]);
+  // An empty <select> leaves the default kinds.
   assert.deepEqual(
     [...(select("")?.kinds ?? [])].sort(),
     ["fencing", "node", "resource"],

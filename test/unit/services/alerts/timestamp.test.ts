@@ -1,3 +1,5 @@
+// Tests the `timestamp-format` of alerts. The last argument of `formatTimestamp` is the offset of the zone in minutes.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

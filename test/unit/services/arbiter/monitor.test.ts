@@ -1,5 +1,8 @@
 // Tests when the arbiter gains and loses its vote. The coordinator of a majority of the nodes decides, one step at a
 // time.
+//
+// The arbiter holds a register: a small record with an id, which is replaced by compare-and-swap. The arbiter has a
+// vote while the CIB names that id.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,8 +15,10 @@ import { ArbiterMonitor, type ArbiterMonitorEffect } from "../../../../runtime/s
 import { committedArbiter } from "../../../../runtime/services/controller/voters.ts";
 
 const NODES = [1, 2, 3, 4].map((id) => ({ id, name: `n${id}` }));
+/** The content of this cluster's register "r1". */
 const OURS: Lineage = { cluster: "shop", register: "r1", number: 3, members: [1, 2], base: 3, claim: "1.1.5.1" };
 
+/** A CIB with these votes ("id:votes" for each node), and the id of the register that has a vote. */
 function cibWith(voters: string, arbiter?: string): Element {
   const pairs = Object.entries({ "systole-voters": voters, "systole-arbiter": arbiter }).flatMap(([name, value]) =>
     value === undefined ? [] : [element("nvpair", { id: `x-${name}`, name, value })],
@@ -44,7 +49,9 @@ function quorumState(members: readonly number[], more: Partial<QuorumState> = {}
 }
 
 interface Setup {
+  /** The ids of the nodes that are to have a vote. */
   readonly wanted?: string;
+  /** Whether the node's configuration names an arbiter. */
   readonly named?: boolean;
   readonly self?: number;
 }
@@ -70,6 +77,7 @@ class Harness {
     this.watch = new ArbiterMonitor({ self, nodes: NODES, runId, wanted: voters }, cib);
   }
 
+  /** The id of the register that has a vote, if any. */
   get register(): string | undefined {
     return committedArbiter(this.#cib);
   }
@@ -90,6 +98,7 @@ class Harness {
     }
   }
 
+  /** Gives the monitor a new quorum state, and advances to its next deadline. */
   stand(now: QuorumState): void {
     this.take(this.watch.step({ type: "standing", standing: now }, this.nowMs));
     this.wait();
@@ -109,7 +118,7 @@ class Harness {
     this.take(this.watch.step({ type: "plugin-outcome", kind: "arbiter", id: lastCall.id, outcome }, this.nowMs));
   }
 
-  /** The change has been made. */
+  /** Reports the last requested change as committed. */
   done(): void {
     const requestId = this.#request ?? assert.fail("nothing was changed");
     this.take(this.watch.step({ type: "cib", cib: this.#cib }, this.nowMs));

@@ -1,3 +1,5 @@
+// Tests the service that writes transient node attributes, on one node with a scripted coordinator and CIB.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -16,6 +18,10 @@ const CIB = parseXml(
   `<cib><configuration/><status><node_state id="1" uname="n1"/><node_state id="2" uname="n2"/></status></cib>`,
 );
 
+/**
+ * The service on the node `self`, with the changes that it requests and the messages that it sends. Time begins at
+ * 1,000 ms.
+ */
 class Harness {
   nowMs = 1000;
   cib: Element = CIB;
@@ -36,10 +42,12 @@ class Harness {
     }
   }
 
+  /** Tells the service which node is the coordinator. */
   follow(id: number | undefined): void {
     this.give({ type: "coordinator", coordinator: id });
   }
 
+  /** Delivers a request from n2 to set an attribute of `node`. Null deletes it. */
   set(node: string, name: string, value: string | null, dampeningMs = 0): void {
     this.give({ type: "set", from: 2, node, name, value, dampeningMs });
   }

@@ -1,4 +1,7 @@
 // Requests for transient attributes on whole nodes: what is acknowledged is committed, whatever happens to the view.
+//
+// `Cluster` (../cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -81,14 +84,14 @@ test("a dampened write outlives the coordinator that has waited for it", () => {
 
 test("a value that returns to the committed one is held until the one between is overwritten", () => {
   const cluster = running();
-  const own = (name: string, value: string) => cluster.input(2, { type: "attribute", name, value });
-  own("score", "old");
+  const setOnN2 = (name: string, value: string) => cluster.input(2, { type: "attribute", name, value });
+  setOnN2("score", "old");
   cluster.run(100);
 
   // n2 sees a commit that still has "old", and then one with "between". The coordinator dies before it sends the third.
-  own("other", "1");
-  own("score", "between");
-  own("score", "old");
+  setOnN2("other", "1");
+  setOnN2("score", "between");
+  setOnN2("score", "old");
   let wasBetween = false;
   cluster.beforeEffect = (id, effect) => {
     const isThird = id === 1 && effect.type === "cib" && wasBetween;

@@ -1,5 +1,8 @@
 // An agent's attributes on whole nodes: its writes return at once, and the cluster does not act on its result before
 // they are committed.
+//
+// `Cluster` (../cluster.ts) runs whole nodes in virtual time, and the test supplies their views. After `silence`, a
+// node's process is dead or hung, but its services keep running.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

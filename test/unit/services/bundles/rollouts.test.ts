@@ -1,4 +1,9 @@
 // Tests changes of a running bundle: what is restarted, and what the preview, the status and the wait say.
+//
+// `BundleCluster` (bundle-cluster.ts) runs the bundle box, by default with three replicas of the image "old". The image
+// "missing" has no container, "mute" no daemon, and in "broken" the service does not start. `serving` has the images of
+// the replicas that serve, `leastServing` the fewest that ever served at once, and `stopped` the replicas that were
+// stopped.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -32,7 +37,7 @@ function pairOf({ cib: before }: BundleCluster, edits: readonly CibEdit[]) {
   return { before, after: edited.ok ? edited.cib : assert.fail(edited.reason) };
 }
 
-/** Like a command with --wait. */
+/** Applies the edits like a command with --wait. Returns "reached", "waiting", or the text of the failure. */
 function apply(cluster: BundleCluster, ...edits: readonly CibEdit[]): string {
   const verdict = new Verdict({ kind: "settled" }, pairOf(cluster, edits), EPOCH_MS + cluster.nowMs);
   cluster.edit(edits);
@@ -46,6 +51,7 @@ function apply(cluster: BundleCluster, ...edits: readonly CibEdit[]): string {
   return "waiting";
 }
 
+/** The codes of the problems about a rollout in the status. */
 function shown({ cib }: BundleCluster): string[] {
   return (statusWithProblems(cib).reportedProblems ?? [])
     .map(({ code }) => code)

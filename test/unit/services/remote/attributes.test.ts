@@ -6,6 +6,10 @@ import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
 import { configuration, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
+/**
+ * Stops the daemon of r1 in maintenance and starts it again, after a reboot if `boots`. Returns the promotion score
+ * that r1 then has.
+ */
 function scoreAfterReturn(boots: boolean): string | undefined {
   const cluster = new RemoteCluster(configuration()).form();
   const { machine } = cluster.node(1);

@@ -46,6 +46,7 @@ test("an outcome is kept until later pings are answered, and that of a start bey
     calls.ended(call.id, { outcome: "done" });
     return call;
   });
+  // The calls whose outcomes the daemon can still repeat.
   const kept = () => ended.filter((call) => calls.repeatOutcome(call)).map(({ verb }) => verb);
 
   repeat(() => calls.pingSent());

@@ -1,3 +1,5 @@
+// Tests `Deadlines`, which keeps one deadline for each key, against a plain map.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Deadlines } from "../../../../runtime/services/remote/deadlines.ts";

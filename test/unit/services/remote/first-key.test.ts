@@ -1,4 +1,7 @@
 // Tests that a remote node is not fenced for a connection that cannot start after its first join.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1. The owner of r1 is the member
+// that holds its connection. The members in `cut` cannot reach r1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,11 +21,13 @@ function change(cluster: RemoteCluster, id: string, edits: CibEdit[]): string | 
   return cluster.answers.get(id)?.outcome;
 }
 
+/** A cluster in which r1 is configured, but has no key yet, and its connection is disabled. */
 function invited(constraints = ""): RemoteCluster {
   const connection = CONNECTION.replace("<operations>", `${STOPPED}<operations>`);
   return new RemoteCluster(configuration({ connection, constraints, properties: VOTERS })).form();
 }
 
+/** Makes the change of a first join: records the key of r1, and enables its connection. */
 function join(cluster: RemoteCluster): void {
   const record = { revision: "0".repeat(32), changedEpochMs: 0 };
   const key = secretRecordEdit(cluster.node(1).machine.cib, remoteKeyName("r1"), record);

@@ -1,4 +1,8 @@
 // Tests what a guest's machine needs, changes of the number of replicas, and the states that replicas are shown in.
+//
+// The CIBs are written by hand (../../model/status/remote-cibs.ts). `member(id, running, isLost)` and `remote(name,
+// running, state)` give the status of a node, with the resources that run there. The guest g1 runs in the machine vm,
+// and box-0 is the first replica of the bundle box.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -24,6 +28,7 @@ import {
 } from "../../model/status/remote-cibs.ts";
 
 const OPTIONS = { nowEpochSeconds: 1, md5Hex };
+/** The state of a guest that is connected, and is expected to stay so. */
 const EXPECTED = `${ATTACHED} systole-epoch="7" expected="member"`;
 const POWER = power("n1 n2 n3");
 
@@ -41,6 +46,10 @@ function startedUnder(former: Element, cib: Element): Element {
   return visit(cib);
 }
 
+/**
+ * The plan for `cib`, whose resources were started under the configuration of `former`. A step is "operation resource
+ * node", and `before` gives all steps that a step waits for.
+ */
 function planOf(cib: Element, former = cib) {
   const { graph, problems } = schedule(startedUnder(former, cib), OPTIONS);
   const nameOf = ({ operation, primitive, node }: (typeof graph.synapses)[number]["action"]) =>

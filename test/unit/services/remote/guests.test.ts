@@ -1,4 +1,8 @@
 // Tests the plans for guests and replicas whose connections are on another node than their machines.
+//
+// The CIBs are written by hand (../../model/status/remote-cibs.ts). `member(id, running, isLost)` and `remote(name,
+// running, state)` give the status of a node, with the resources that run there. A "!" after a resource means that its
+// monitor has failed. The owner of a guest is the member that holds its connection.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -31,6 +35,7 @@ const EXPECTED = `${ATTACHED} systole-epoch="7" expected="member"`;
 const prefer = (id: string, node: string, score = "100") =>
   `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="${score}"/>`;
 
+/** A guest and a replica. The resources in `host` provide the `node`, and run on the node `on`. */
 const KINDS = [
   {
     node: "g1",
@@ -77,6 +82,7 @@ function planOf(cib: Element): string[] {
 }
 
 for (const { node, on, host, service, resources, constraints } of KINDS) {
+  // `owner` is the status of n2.
   const cibWith = (owner: string, state = EXPECTED, more = "") =>
     remoteCib({
       resources: [power("n1 n2 n3 r1"), R1, ...resources],
@@ -203,6 +209,7 @@ test("a bundle that does not serve is critical, and one that does counts once", 
   const outages = (bundle: string, states: readonly string[]) =>
     resourceProblems(statusOf(bundle, states)).map(({ level }) => level);
 
+  // The level 2 is critical.
   assert.deepEqual(
     [outages(empty, [member(1)]), outages(BUNDLE, [member(1)]), outages(promotable, up)],
     [[2], [2], [2]],

@@ -1,4 +1,8 @@
 // Tests a remote node whose move, stop or first connection coincides with something else.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of
+// web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +12,7 @@ import { CONSTRAINTS, CRM_CONFIG } from "../../../../runtime/model/cib/sections.
 import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
 import { CONNECTION, configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
-/** A move takes less. */
+/** The move of a connection takes less time than this. */
 const MOVE_MS = 30;
 
 /** `web` runs on r1, which n2 owns. n1 is the coordinator. */

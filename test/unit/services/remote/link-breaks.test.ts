@@ -15,13 +15,17 @@ const OWNERSHIP = { epoch: 1, owner: "n1" };
 const RUNNING = { outcome: "state", state: "running" } as const;
 const ACTIONS = ["monitor", "start", "stop", "promote", "demote", "notify", "reload", "migrate_to", "migrate_from"];
 
+/** The executor of the owner and the daemon of r1, with a simulated link between them, in virtual time. */
 class Rig {
   nowMs = 0;
   readonly results: (OperationResult & { readonly atMs: number })[] = [];
   readonly performed: AgentCall[] = [];
   /** Each direction delivers nothing before this time. */
   readonly stalledUntilMs = { toDaemon: 0, toOwner: 0 };
-  /** Undefined for a call that hangs, with a plugin host that does not end it. */
+  /**
+   * How long an agent call takes, and its outcome. Undefined is a call that hangs, with a plugin host that does not end
+   * it.
+   */
   agent: (call: AgentCall) => readonly [tookMs: number, AgentOutcome] | undefined = () => undefined;
   readonly #events: { readonly atMs: number; readonly act: () => void }[] = [];
   readonly #open = new Map<number, AgentCall>();
@@ -47,7 +51,7 @@ class Rig {
     this.#tellOwner({ type: "operation", operation });
   }
 
-  /** What is in transit is lost. */
+  /** Closes the link, and opens a new one after `forMs`. What is in transit is lost. */
   close(forMs: number): void {
     this.tellDaemon({ type: "link-closed", link: this.#link });
     this.#isAttached = false;

@@ -1,4 +1,8 @@
 // Tests stops and restarts of members while remote nodes, guests or their services are unmanaged, and the warnings.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. In these tests, n1 is the owner,
+// or runs the guest's machine vm. A hold is a way to make something unmanaged.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -26,6 +30,7 @@ const MEMBERS = [1, 2, 3];
 const LONG_MS = 70_000;
 const GUEST = `<primitive id="vm" class="ocf" provider="systole" type="dummy">
 <meta_attributes id="m"><nvpair id="m1" name="remote-node" value="r1"/></meta_attributes></primitive>`;
+/** Creates an unrelated resource. */
 const OTHER: CibEdit = {
   edit: "set",
   path: [...RESOURCES, { name: "primitive", id: "other" }],
@@ -57,6 +62,7 @@ function preview(cluster: Cluster, edits: readonly CibEdit[]) {
   return { before: cibOf(cluster), after: edited.ok ? edited.cib : assert.fail(edited.reason) };
 }
 
+/** Stops n1 cleanly, and lets the others go on. */
 function stopFirst(cluster: Cluster): void {
   cluster.input(1, { type: "shutdown" });
   cluster.run(3 * SETTLE_MS, () => cluster.node(1).exit !== undefined);
@@ -243,6 +249,7 @@ for (const isInMaintenance of [false, true]) {
   });
 }
 
+/** Records a key of r1, as its join does. */
 function withKey(cluster: RemoteCluster): RemoteCluster {
   const key = secretRecordEdit(cibOf(cluster), remoteKeyName("r1"), { revision: "0".repeat(32), changedEpochMs: 0 });
   change(cluster, [key], `${SECRET_REQUEST}1`);
@@ -329,6 +336,7 @@ const inMaintenance =
     maintenance(cluster, isOn, node);
 const groupedGuest = () => new RemoteCluster(configuration({ connection: `<group id="g">${GUEST}</group>` })).form();
 
+/** Each case creates a cluster, and has the holds that are in force during the reboot. */
 const REBOOTS: Record<string, [() => RemoteCluster, ...Hold[]]> = {
   "a guest on a member in maintenance": [guest, inMaintenance("n1")],
   "a guest with an unmanaged machine": [guest, unmanaged("vm")],

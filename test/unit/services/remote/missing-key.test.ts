@@ -1,4 +1,7 @@
 // Tests remote and guest nodes whose key the members lack.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -48,6 +51,7 @@ function restartWithoutKey(cluster: RemoteCluster): RemoteCluster {
   return cluster;
 }
 
+/** Asserts that r1 is unclean but not fenced, brings the key back, and asserts that r1 recovers undisturbed. */
 function assertWaitsForKey(cluster: RemoteCluster, sinceMs: number): void {
   const problems = nodeProblems(statusWithProblems(cibOf(cluster))).filter(({ node }) => node === "r1");
   assert.deepEqual([stateOf(cluster), fences(cluster), cluster.where("web")], ["unclean", 0, ["r1"]]);

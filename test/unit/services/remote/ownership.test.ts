@@ -1,4 +1,8 @@
 // Tests who owns a remote node, and when it is lost, while its members are worked on or do not reach it.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of
+// web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -167,6 +171,7 @@ test("the last sign of life precedes a time in which no member was trying", () =
   assert.ok(earlierMs >= 0 && earlierMs < 1_000, `${earlierMs}`);
 });
 
+// A daemon that announces its restart may be silent for longer than the detection time: about 30 s here.
 test("an announced restart keeps its allowance under the next owner, and no more", () => {
   const cluster = running();
   cluster.tellDaemon({ type: "shutdown", keepsServices: true });

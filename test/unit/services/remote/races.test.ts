@@ -1,4 +1,8 @@
 // Tests a remote node whose owner or coordinator is cut off, restarts or is replaced.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of
+// web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +20,7 @@ import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE
 const device = (id: string, type: string, hosts: string): string =>
   `<primitive id="${id}" class="stonith" type="${type}"><instance_attributes id="${id}-a"><nvpair id="${id}-h" name="pcmk_host_list" value="${hosts}"/></instance_attributes></primitive>`;
 
-/** Nothing fences n1. */
+/** Devices with which a watchdog fences r1, and nothing fences n1. */
 const WATCHDOG = device("power", "systole:dummy", "n2 n3") + device("dog", "systole:watchdog", "r1");
 
 /** The default timeout of an operation. */
@@ -91,6 +95,7 @@ test("a coordinator that steps down cancels its fence of a remote node", () => {
 test("the members may grant leases again when a wait for a watchdog is aborted", () => {
   const { cib, standing } = running(WATCHDOG).node(1).machine;
   const waits = new RemoteWaits({ nodes: [] });
+  // For how long each of the three members is told to grant no lease.
   const timesOf = (sends: readonly LeaseSend[]) => sends.map(({ message }) => "forMs" in message && message.forMs);
 
   waits.begin({ callId: 1, node: "r1", endMs: 60_000 }, cib);

@@ -1,4 +1,8 @@
 // Tests a remote node through the faults of its link, its owner, its daemon and its machine.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of
+// web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -37,7 +41,7 @@ function setMaintenance(cluster: RemoteCluster, isOn: boolean, node?: string): v
   cluster.run(SETTLE_MS);
 }
 
-/** `web` was started once, never stopped, and is still monitored. */
+/** Asserts that `web` was started once, was never stopped, and is still monitored. */
 function assertUndisturbed(cluster: RemoteCluster): void {
   cluster.run(120_000);
   assert.deepEqual(cluster.where("web"), ["r1"]);
@@ -147,6 +151,7 @@ describe("a slow start runs once", () => {
 });
 
 describe("a remote node is fenced before its services recover, and returns by itself", () => {
+  // Asserts that r1 is fenced within this time and before web starts, and that web returns once r1 has booted.
   function assertFenced(cluster: RemoteCluster, withinMs: number): void {
     const sinceMs = cluster.nowMs;
     cluster.run(withinMs);

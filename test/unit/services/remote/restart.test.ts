@@ -1,4 +1,7 @@
 // A restart of the daemon while its link breaks.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

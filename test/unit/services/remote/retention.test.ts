@@ -51,6 +51,7 @@ test("only the log and the history of changes name a deleted resource", () => {
   cluster.run(360_000);
   comeAndGo(cluster, "recent");
 
+  // `retainersOf` names the fields from which a matching string can still be reached.
   const machines = [cluster.node(1).machine, cluster.node(2).machine, cluster.daemon];
   assert.deepEqual(retainersOf(machines, /former-/), ["DurableLog.entries", "History.#changes"]);
 });

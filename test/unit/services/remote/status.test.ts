@@ -1,4 +1,7 @@
 // The status and the alerts of a remote node as the real machines record it, through the phases of its life.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1. The owner of r1 is the member
+// that holds its connection. The members in `cut` cannot reach r1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +19,7 @@ function statusOf(cluster: RemoteCluster) {
   return statusWithProblems(cib, standing);
 }
 
-/** The distinct states of r1 within this time. */
+/** Lets time pass, and returns the states through which r1 and its connection go. */
 function phases(cluster: RemoteCluster, durationMs: number): string[] {
   const seen: string[] = [];
   for (let passedMs = 0; passedMs < durationMs; passedMs += passedMs < 500 ? 1 : 10) {
@@ -62,10 +65,10 @@ test("a daemon that is stopped leaves one warning", () => {
 test("alerts name the remote node for its operations and its loss", () => {
   const alerts = '<alerts><alert id="ops" path="systole:ops"/></alerts>';
   const cluster = new RemoteCluster(configuration() + alerts);
-  const told: string[] = [];
+  const received: string[] = [];
   cluster.onAlertCall = (_, { alert }) => {
     if (alert !== undefined && "node" in alert && alert.node === "r1")
-      told.push(
+      received.push(
         alert.kind === "node"
           ? alert.state
           : alert.kind === "resource"
@@ -79,7 +82,7 @@ test("alerts name the remote node for its operations and its loss", () => {
   for (const id of [1, 2, 3]) cluster.cut.add(id);
   cluster.run(DETECTION_MS + SETTLE_MS);
   assert.deepEqual(
-    told.filter((one) => one !== "monitor web"),
+    received.filter((one) => one !== "monitor web"),
     ["member", "start web", "lost", "fencing"],
   );
 });

@@ -1,5 +1,9 @@
 // Tests remote nodes that were stopped on purpose, alone or with the cluster, and the changes that would get one
 // fenced.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1. The owner of r1 is the member
+// that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of web while it ran on
+// another node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,6 +42,7 @@ function change(cluster: RemoteCluster, edits: readonly CibEdit[], id = `at-${cl
   cluster.run(SETTLE_MS);
 }
 
+/** `web` runs on r1, which has a recorded key. */
 function running(): RemoteCluster {
   const cluster = new RemoteCluster(configuration()).form();
   const key = secretRecordEdit(cibOf(cluster), remoteKeyName("r1"), { revision: "0".repeat(32), changedEpochMs: 0 });
@@ -72,6 +77,10 @@ test("a node that was stopped cleanly and is then unreachable is not fenced, and
   assert.deepEqual(cluster.where("web"), ["r1"]);
 });
 
+/**
+ * Stops the whole cluster, and restarts the members while r1 is unreachable. With `startsAgain`, the services start by
+ * themselves when all nodes are back.
+ */
 function stoppedCluster(startsAgain: boolean): RemoteCluster {
   const cluster = running();
   change(cluster, orThrow(holdEdits(cibOf(cluster), startsAgain)).edits);
@@ -224,6 +233,7 @@ test("no service runs twice, at whichever moment of its reconnection all members
     assert.deepEqual([cluster.doubles, cluster.where("web").length], [[], 1], `${afterMs} ms`);
     outcomes.add(fences(cluster));
   }
+  // Some moments need no fence, and others need one.
   assert.deepEqual([...outcomes], [0, 1]);
 });
 

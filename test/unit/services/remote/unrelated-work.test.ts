@@ -1,4 +1,7 @@
 // Tests that a service on the members does not wait for a remote node that does not answer.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. `doubles` lists each start of web while it ran on another node.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -6,7 +9,7 @@ import { pairs } from "../../model/status/remote-cibs.ts";
 import { CONNECTION, configuration, DETECTION_MS, RemoteCluster } from "./remote-cluster.ts";
 
 const MEMBERS = [1, 2, 3];
-/** A monitor's interval, and the time until a node counts as unresponsive. */
+/** Long enough for a monitor's interval, and for a node to count as unresponsive. */
 const PROMPT_MS = 3_000;
 
 const dummy = (id: string, content = "") =>
@@ -19,13 +22,14 @@ const REMOTE = CONNECTION.replace(`${DETECTION_MS}ms`, "50s");
 const GUEST = dummy("vm", pairs("meta_attributes", "m", { "remote-node": "r1" }));
 const DB = dummy("db", '<operations><op id="db-monitor" name="monitor" interval="1s"/></operations>');
 
-/** `db` prefers n2, and is banned from r1, which prefers n1. */
+/** `db` prefers n2, and is banned from r1. The connection or the machine of r1 prefers n1. */
 function create({ node = REMOTE, properties = "", discovery = "always" }): RemoteCluster {
   const owner = location(node === REMOTE ? "r1" : "vm", "n1", "100");
   const constraints = owner + location("db", "n2", "100") + location("db", "r1", "-INFINITY", discovery);
   return new RemoteCluster(configuration({ connection: node + DB, constraints, properties }));
 }
 
+/** Forms the cluster while the daemon of r1 does not answer. */
 function withoutDaemon(cluster: RemoteCluster): RemoteCluster {
   cluster.silence(4);
   cluster.view(MEMBERS);
@@ -33,6 +37,7 @@ function withoutDaemon(cluster: RemoteCluster): RemoteCluster {
   return cluster;
 }
 
+/** Asserts that db promptly recovers from a crash on n2, and moves away when n2 is put in standby. */
 function assertRecovers(cluster: RemoteCluster): void {
   cluster.run(PROMPT_MS);
   assert.equal(cluster.node(2).services.delete("db"), true);

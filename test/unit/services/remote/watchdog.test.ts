@@ -1,4 +1,8 @@
 // Tests the watchdog lease of a remote node. The members are fenced by a power switch.
+//
+// `RemoteCluster` (remote-cluster.ts) has the members n1 to n3, and the remote node r1, whose node id is 4. The owner
+// of r1 is the member that holds its connection. The members in `cut` cannot reach r1. `doubles` lists each start of
+// web while it ran on another node. `resetsMs` has the times at which the watchdog has reset r1.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -6,6 +10,7 @@ import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { promiseOfNode } from "../../../../runtime/model/watchdog.ts";
 import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
+/** The default watchdog timeout. */
 const TOTAL_MS = 15_000;
 const LONG_MS = 60_000;
 
@@ -25,6 +30,7 @@ function running(constraints?: string): RemoteCluster {
   return cluster;
 }
 
+/** The time within which r1 has promised to be reset, as the CIB records it. */
 function promisedMs(cluster: RemoteCluster): number | undefined {
   return promiseOfNode(cluster.node(3).machine.cib, "r1")?.totalMs;
 }
@@ -49,7 +55,7 @@ function assertNotReset(cluster: RemoteCluster): void {
   assert.equal(cluster.count({ action: "start", resource: "web" }), 1);
 }
 
-/** Returns the time at which `web` has started on a member. */
+/** Asserts that r1 is reset once, and that `web` then runs on a member. Returns the time of that start. */
 function assertRecoveredAfterReset(cluster: RemoteCluster): number {
   cluster.run(LONG_MS, () => cluster.count({ action: "start", resource: "web" }) > 1);
   assert.equal(cluster.resetsMs.length, 1);

@@ -1,4 +1,8 @@
 // Tests which addresses a node uses, and whose announcements and removal notices it follows.
+//
+// An announcement is the node list that a node sends to nodes outside its view. A later era (which a restore or a
+// recovery begins) outranks any version of the roster. All nodes have one IP address here, so a port stands for an
+// address.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,6 +16,7 @@ import {
 import { contactsOf, type ListSources, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
 
 const at = (port: number) => [{ address: "192.0.2.1", port }];
+/** The nodes n1, n2 and so on, with these ports. */
 const list = (...ports: number[]) =>
   ports.map((port, index) => ({ id: index + 1, name: `n${index + 1}`, links: at(port) }));
 const ROSTER: Roster = { version: 5, nodes: list(1, 2), lastId: 2, removed: [], unstarted: [], outdated: [] };
@@ -26,13 +31,14 @@ const NODE: ListSources = {
 };
 const RESTORED: ListSources = { ...NODE, era: "restored" };
 
+/** What the node knows after it has received these announcements. */
 function after(sources: ListSources, ...announcements: Announcement[]): ListSources {
   const known = { ...sources };
   for (const next of announcements) known.announced = mergeAnnouncement(known, next);
   return known;
 }
 
-/** For each node, that of its entry first. */
+/** For each node, the ports at which it is contacted: first that of its entry, then the others. */
 function portsOf(sources: ListSources): string[] {
   const nodes = ownNodes(sources);
   const contacts = contactsOf(sources, nodes);

@@ -1,5 +1,8 @@
 // Tests the roster's rules: what commands and files may change, which nodes a node talks to, and the phases of a key
 // change.
+//
+// The roster is the replicated list of the cluster's nodes. Each member also has a list in its configuration file. A
+// function that changes nothing returns the same roster object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +41,7 @@ function cibOf(listed: number[], states: Record<number, Record<string, string>> 
   return element("cib", {}, [configuration, element("status", {}, status)]);
 }
 
-/** `files`: the ids in the file of each member. */
+/** What the coordinator knows. `files` has the members, each with the node ids in its file. */
 function factsOf(cib: Element, files: Record<number, number[]>) {
   const lists = new Map(Object.entries(files).map(([id, ids]) => [Number(id), list(...ids)]));
   return { cib, members: [...lists.keys()], files: lists, expectedVotes: undefined };
@@ -60,6 +63,7 @@ const FOUR = firstRoster(factsOf(cibOf(ALL), { 1: ALL }));
 const FOUR_IS_DOWN = cibOf(ALL, { 4: DOWN });
 /** n4 was removed while n1 was away. */
 const REMOVED = accepted(removeNode(FOUR, "n4", factsOf(FOUR_IS_DOWN, { 2: ALL, 3: ALL })));
+/** Adds a node by name, with the address 192.0.2.`id`. The roster chooses its node id. */
 const add = (roster: Roster, name: string, id: number, cib = cibOf([1, 2, 3])) =>
   addNode(roster, { command: "add", node: { name, links: node(id).links } }, factsOf(cib, { 1: [1, 2, 3] }));
 
@@ -170,8 +174,10 @@ test("the controller plans nothing for a removed node, and nothing on a new one 
   assert.deepEqual(admissionEdits(after, known), []);
 });
 
+/** The fingerprints of two cluster keys. */
 const [OLD, NEW] = ["000000000000", "111111111111"];
 const RULES = { mode: "majority", acceptLoss: false } as const;
+/** The files of the members n1, n2 and so on. Each has the key in use, and perhaps a second key that it accepts. */
 const keysOf = (...keys: [string, string?][]) =>
   new Map(
     keys.map(([key, otherKey], at) => [at + 1, { nodes: [], quorum: RULES, key, ...(otherKey && { otherKey }) }]),

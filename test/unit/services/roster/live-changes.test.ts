@@ -25,7 +25,10 @@ function accepted(result: Roster | Refusal): Roster {
   return result;
 }
 
-/** Each route is the sender's id, its host and the receiver's host. */
+/**
+ * The routes on which each member has received datagrams. A route is [sender's id, sender's host, receiver's host],
+ * where a host is the last byte of an address.
+ */
 function reports(byMember: Record<number, [number, number, number][]>) {
   return new Map(
     Object.entries(byMember).map(([id, heard]) => {
@@ -39,8 +42,10 @@ function reports(byMember: Record<number, [number, number, number][]>) {
   );
 }
 
+/** Requests the address 192.0.2.`host` for n2. */
 const moveTwo = (roster: Roster, host: number, known = reports({})) =>
   requestAddresses(roster, { command: "address", nodes: [{ name: "n2", links: [at(host)] }] }, known);
+/** n2 is to move from host 2 to host 22. */
 const PENDING = accepted(moveTwo(PAIR, 22));
 
 const VOTING = {
@@ -68,6 +73,7 @@ test("a pending address is not withdrawn from a node that is heard only there, n
   assert.ok("refused" in requestAddresses(PENDING, taken, reports({})));
 });
 
+/** What n1 knows when n2 has this node state. */
 function factsWith(state: Record<string, string>) {
   const cib = element("cib", {}, [element("status", {}, [element("node_state", { id: "2", ...state })])]);
   return { cib, members: [1], files: new Map(), expectedVotes: undefined };
@@ -107,6 +113,7 @@ test("a replaced machine is recognised, however late its incarnation, and does n
   const common = { key: randomBytes(32), cluster: "shop", featureLevel: 6 };
   const receiver = new DatagramCipher({ ...common, self: 1, incarnation: 1, peers: [2] });
   receiver.setGenerations(new Map([[2, 2]]));
+  // Whether a datagram from this incarnation and generation of n2 is refused. Each replacement begins a generation.
   const isRefused = (incarnation: number, generation?: number) => {
     const sender = new DatagramCipher({ ...common, self: 2, incarnation, peers: [1], generation });
     const decrypted = receiver.decrypt(sender.encrypt(1, new Uint8Array(1)));
@@ -135,7 +142,7 @@ interface Voting {
 
 const votesOf = (...ids: number[]): Votes => new Map(ids.map((id) => [id, 1]));
 
-/** The committed states on the way, with all three nodes present. */
+/** The committed states on the way from one set of votes to another, with all three nodes present. */
 function statesBetween(from: Votes, to: Votes): Voting[] {
   const states: Voting[] = [{ votes: from, pair: undefined }];
   for (let { votes, pair } = { votes: from, pair: states[0]?.pair }; ; states.push({ votes, pair })) {
@@ -145,7 +152,10 @@ function statesBetween(from: Votes, to: Votes): Voting[] {
   }
 }
 
-/** `running`: a part of a view of all three. Otherwise these nodes have just started. */
+/**
+ * The quorum verdict for the nodes in `ids`. If `running`, they are a part of a view of all three. Otherwise they have
+ * just started.
+ */
 function verdictOf({ votes, pair }: Voting, ids: readonly number[], running = true) {
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: votes.get(id) ?? 0 }));
   const modes = { mode: "fence" as const, fencing: true, acceptLoss: false };

@@ -1,4 +1,8 @@
-// Tests changes of the quorum mode on the pure functions: the safety of every step, and what commands and files request.
+// Tests changes of the quorum mode on the pure functions: the safety of every step, and what commands and files
+// request.
+//
+// The mode says how a tie between two halves is decided: not at all ("majority"), by a fence, by an arbiter, or by the
+// lowest id. The cluster changes its mode and its votes in steps, each of which is a commit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -58,6 +62,9 @@ function rosterWith(ids: Ids): Roster {
   return { version: 1, nodes, lastId: 4, removed: [], unstarted: [], outdated: [] };
 }
 
+/**
+ * The settled CIB of a cluster of these nodes, with the `recorded` rules. Without them, it is from before an upgrade.
+ */
 function cibOf(ids: Ids, recorded?: QuorumRules, resources = DEVICE): Element {
   const blank = parseXml(
     `<cib><configuration><crm_config/><nodes/><resources>${resources}</resources></configuration><status/></cib>`,
@@ -74,7 +81,10 @@ function withUnfenced(cib: Element, wanted: boolean): Element {
   return edited(cib, "edits" in planned ? planned.edits : assert.fail());
 }
 
-/** The committed states from this one on. The arbiter's vote comes and goes as its monitor has it. */
+/**
+ * The committed states from `cib` on, until no step is left. The arbiter's vote is removed before a step and added at
+ * the end, as its monitor would do.
+ */
 function statesFrom(cib: Element, present: Ids): Element[] {
   const step = nextStep(cib, wantedVoters(FILE), present);
   const hasVote = committedArbiter(cib) !== undefined;
@@ -96,6 +106,7 @@ function viewOf(ids: Ids, isRunning = true): View {
   };
 }
 
+/** The quorum verdict for the nodes of `side`. Unless `isRunning`, they have just started. */
 function verdictOf(cib: Element, side: Ids, isRunning = true, file = FILE) {
   const promised = { promisedPrimary: 1, promisedMembers: viewOf(ALL).members, intact: true, fenced: [] };
   const states = side.map((id) => ({ id, incarnation: 1, ...promised }));
@@ -106,9 +117,13 @@ function verdictOf(cib: Element, side: Ids, isRunning = true, file = FILE) {
   });
 }
 
+/** Every non-empty subset of the four nodes. */
 const SIDES = Array.from({ length: 15 }, (_, bits) => ALL.filter((id) => (bits + 1) & (1 << (id - 1))));
 
-/** Two sides may both have quorum only if one register decides, or if each must fence the other and then waits. */
+/**
+ * Asserts that no partition is unsafe in which one side has `before` and the other `after`. Both may have quorum only
+ * if one register decides, or if each must fence the other and then waits.
+ */
 function assertSafe(before: Element, after: Element, way: string): void {
   for (const side of SIDES) {
     const rest = ALL.filter((id) => !side.includes(id));
@@ -173,7 +188,7 @@ test("after a recovery, votes and expected votes return with the nodes", () => {
   }
 });
 
-/** After nodes 1 and up have reported these files. */
+/** The CIB after the nodes 1 and up have reported the rules in their files. */
 function reported(cib: Element, ...files: readonly QuorumRules[]): Element {
   const reports = new Map(files.map((quorum, at) => [at + 1, { quorum }]));
   const facts = { cib, quorum: quorumUnder(cib, FILE), view: viewOf([...reports.keys()]) };

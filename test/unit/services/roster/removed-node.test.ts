@@ -63,6 +63,7 @@ test("a node that may have been added again ignores it", () => {
 
 test("a node outside the cluster reports once that it has learnt of other nodes", () => {
   const report = loneNode(1, [1, 2, 3, 4], BEFORE);
+  // The events after an announcement of this version, with these nodes.
   const codes = (version: number, ...ids: number[]) =>
     report({ report: "announcement", announcement: { era: 0, version, nodes: list(...ids) } }).flatMap((effect) =>
       effect.type === "event" ? [effect.event.code] : [],

@@ -1,4 +1,6 @@
 // A node is removed and added again while a member still writes the removal to its file.
+//
+// `outdated: [{ node: 2, entries: [3] }]` means that the file of n2 has an outdated entry for n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +23,9 @@ const RECORDS = [rulesEdit(RULES), quorumRequestEdit({ wanted: RULES, outdated: 
 const cibOf = (roster) => applyEdits(emptyCib(), [rosterEdit(roster), ...RECORDS]).cib;
 const filesOf = (...ids) => ({ nodes: list(...ids), quorum: RULES, key: "000000000000" });
 
-/** A member of the primary view of n1, the coordinator, and n2. */
+/**
+ * A member of the primary view of n1, the coordinator, and n2. `first` has its effects when that view is established.
+ */
 function member(self) {
   const nodes = list(1, 2, 3).map((node) => ({ ...node, votes: 1 }));
   const quorum = () => ({ nodes, mode: "majority", fencing: true, acceptLoss: false });
@@ -45,13 +49,17 @@ test("the entry stays outdated until that write has landed, and is then written 
   const { service: coordinator, first: firstOfCoordinator } = member(1);
   const { service: slow, first } = member(2);
   const orders = (effects) => effects.filter(({ order }) => order === "write-nodes");
-  /** Returns the outdated entries in each roster that the coordinator proposes. */
+  /**
+   * Delivers the messages among these effects to the coordinator. Returns the outdated entries in each roster that it
+   * proposes.
+   */
   const deliver = (from, effects) =>
     effects
       .filter(({ type }) => type === "send")
       .flatMap(({ message }) => coordinator.step({ ...message, from }, 0))
       .filter(({ type }) => type === "change")
       .map(({ request }) => rosterOf(applyEdits(cibOf(ADDED), request.edits).cib).outdated);
+  // The host of n2 reports that it has written a file with these nodes.
   const written = (...ids) =>
     slow.step({ type: "roster", report: "files", order: "write-nodes", files: filesOf(...ids), takesPeers: true }, 0);
   assert.equal(orders(first).length, 1);

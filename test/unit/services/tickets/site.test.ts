@@ -1,4 +1,8 @@
 // Tests a service that only one of several sites may run: its ticket across merges, restarts, reboots and wrong clocks.
+//
+// `Cluster` (../cluster.ts) runs whole nodes in virtual time, and the test supplies their views. `kill` cuts a node's
+// power, whereas after `silence` its services keep running. booth is the ticket manager that grants a ticket to one
+// site at a time, as a lease that it renews.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,6 +29,7 @@ class Site extends Cluster {
     this.split(ALL);
   }
 
+  /** Forms these views, and lets them settle. `split(ALL)` merges all nodes. */
   split(...views: number[][]): void {
     for (const view of views) this.view(view);
     this.run(SETTLE_MS);
@@ -49,6 +54,7 @@ class Site extends Cluster {
     this.edit(by, [{ edit: "set", path: ticketPath("paris"), attributes: { granted: "true", expires, term } }]);
   }
 
+  /** Sets the wall clock of a node `aheadMs` fast. `stalledMs` is a time for which the node was frozen. */
   setClock(id: number, aheadMs: number, stalledMs = 0): void {
     this.input(id, { type: "wall-clock", epochMs: EPOCH_MS + this.nowMs + aheadMs, stalledMs });
   }

@@ -34,10 +34,12 @@ class Member {
         this.requested.push(...effect.request.edits.map((edit) => edit.edit === "set" && edit.attributes));
   }
 
+  /** The member sees this state of the ticket in the CIB. */
   sees(state: TicketState | undefined): void {
     this.step({ type: "cib", cib: element("cib", {}, [statusWith(state)]) });
   }
 
+  /** The member joins a view whose CIB has this state of the ticket. */
   joins(state: TicketState | undefined): void {
     const members = [1, 2].map((id) => ({ id, incarnation: 1, featureLevel: 6, primaryNumber: 1, seniority: 1 }));
     const standing = initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1);
@@ -46,7 +48,7 @@ class Member {
     this.step({ type: "standing", standing: { ...standing, established: true } });
   }
 
-  /** `granted` once this node has become the coordinator. */
+  /** The ticket's `granted` once this node has become the coordinator. */
   takesOver(state: TicketState | undefined): string | undefined {
     return statesIn(this.tickets.merge(statusWith(state), [], this.nowMs)).get("paris")?.["granted"];
   }

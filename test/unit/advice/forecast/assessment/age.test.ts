@@ -1,4 +1,7 @@
 // The age of the checks behind a verdict: how it is counted, and that it alone causes no work.
+//
+// The `Assessor` computes the verdict in rounds, and publishes it on the `ReadinessBoard`, from which the node shows
+// it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,6 +22,7 @@ test("the verdict is as old as the oldest check of any member, and a renewed che
   const cluster = settledCluster({ resources: "" });
   const { machine } = cluster.nodes[0] ?? assert.fail();
   const board = new ReadinessBoard(machine, Date.now);
+  // The ages of the checks of n1, n2 and n3.
   const agesMs = [5_000, 40_000, 0];
   const assess = t.mock.fn(async () => SURVIVES);
   new Assessor({

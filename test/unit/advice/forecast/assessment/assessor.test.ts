@@ -1,4 +1,7 @@
 // When the assessment is computed, for how long a node shows it, and what is announced.
+//
+// The `Assessor` computes the verdict once the cluster has been unchanged for QUIET_MS, and polls the members every
+// POLL_MS. It publishes the verdict on the `ReadinessBoard`, from which the node shows it.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -20,6 +23,7 @@ function started(t: TestContext) {
   const { machine } = cluster.nodes[0] ?? assert.fail();
   const board = new ReadinessBoard(machine, Date.now);
   const state = { isBusy: false, clockAheadMs: 0, result: async () => SURVIVES };
+  // One signal for each assessment that has begun.
   const signals: AbortSignal[] = [];
   const errors: unknown[] = [];
   const assessor = new Assessor({
@@ -48,7 +52,7 @@ function started(t: TestContext) {
     setAttribute(cluster, 2, name, value);
     changed();
   };
-  /** Resolves with the verdict that the node shows then. */
+  /** Lets time pass, and resolves with the verdict that the node shows then. */
   const after = async (delayMs: number): Promise<string> => {
     t.mock.timers.tick(delayMs);
     await nextTurn();
@@ -156,6 +160,8 @@ test("a failed assessment is reported once, and leaves the verdict unknown", asy
 
 test("a fault is announced once, and its end only when it is known", () => {
   const announcements = new Announcements();
+  // Returns true if a risk is announced, false if its end is, and undefined if nothing is. `isComplete`: every member
+  // has contributed to the assessment.
   const next = (codes: readonly string[], isComplete = true, isCurrent = true) => {
     const faults = codes.map((code) => ({ code, text: "", command: "" }));
     return announcements.next({ ...SURVIVES, faults, isCurrent }, isComplete)?.atRisk;
@@ -177,6 +183,7 @@ test("a fault is announced once, and its end only when it is known", () => {
 
 test("planned work excuses only the faults that it causes, and only while it lasts", () => {
   const announcements = new Announcements();
+  // Returns whether the announcement is marked as planned, or undefined if there is none.
   const next = (codes: readonly string[], hasPlannedWork: boolean) => {
     const faults = codes.map((code) => ({ code, text: "", command: "" }));
     return announcements.next({ ...SURVIVES, faults }, true, hasPlannedWork)?.isPlanned;

@@ -10,7 +10,11 @@ import type { Fault } from "../../../../../runtime/model/status/readiness-schema
 const MISSING = { code: MISSING_FILE, node: "n2", text: "", command: "systole compare web" };
 const OTHER = { ...MISSING, code: "preflight", command: "systole what-if" };
 
-/** The faults of a poll at each time. The lists show `stale` until they are renewed. */
+/**
+ * Polls at each of the times, and returns the confirmed faults of each poll. The assessment finds the `stale` faults
+ * until the nodes have renewed their lists of files, and then the `renewed` ones. `inherited` were confirmed before the
+ * first poll.
+ */
 async function polled(timesMs: number[], stale: Fault[], renewed: Fault[], inherited: Fault[] = []) {
   let nowMs = 0;
   let renewals = 0;

@@ -9,6 +9,7 @@ import type { Fault } from "../../../../../runtime/model/status/readiness-schema
 const FAULT = { code: "fence-device", text: "", command: "" };
 const MEMBER = { id: 2, incarnation: 1, featureLevel: FEATURE_LEVEL };
 
+/** A handover whose questions get these responses in turn. Undefined is a member that does not answer. */
 function handoverWith(responses: (Fault[] | undefined)[]) {
   const asked: number[] = [];
   const adopted: Fault[] = [];

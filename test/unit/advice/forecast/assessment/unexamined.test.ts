@@ -1,4 +1,9 @@
 // A fault ends when an examination finds it gone, or when its failover is no longer wanted.
+//
+// A fault is a problem that the assessment has found. Each test takes a state with a fault, and lists the later states
+// in which that fault stays. `settledCluster` (../fixtures.ts) starts a simulated cluster, of three nodes by default.
+// `observedSnapshot` is its state with successful device readings and preflight checks, unless a test gives other
+// results.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -50,12 +55,13 @@ function clusterOf(setup: Partial<Setup> = {}) {
   });
 }
 
+/** A snapshot in which the nodes have published these lists of the files of db. */
 function listed(setup: Partial<Setup>, lists: Parameters<typeof withFiles>[1]): Snapshot {
   const snapshot = observedSnapshot(clusterOf(setup));
   return { ...snapshot, report: { ...snapshot.report, cib: withFiles(snapshot.report.cib, lists) } };
 }
 
-/** The members that are online have read n1 through "power", with these results. */
+/** A snapshot in which the nodes in `results` have read the power state of n1 through the device "power". */
 function read(setup: Partial<Setup>, results: Readonly<Record<string, "on" | "unknown">>): Snapshot {
   const snapshot = observedSnapshot(clusterOf(setup));
   const readings = Object.entries(results).map(([from, power]) => ({ from, power, tookMs: 1 }));
@@ -67,7 +73,7 @@ function faultsOf(snapshot: Snapshot, code: string, knownFaults: readonly Fault[
   return runToCompletion(assess({ ...snapshot, knownFaults })).faults.filter((fault) => fault.code === code);
 }
 
-/** The names of the states in which the fault of `faulty` stays. */
+/** Finds the one fault with this code in `faulty`, and returns the names of the states in which it stays. */
 function keptIn(code: string, faulty: Snapshot, states: Readonly<Record<string, Snapshot>>): string[] {
   const known = faultsOf(faulty, code);
   assert.equal(known.length, 1);

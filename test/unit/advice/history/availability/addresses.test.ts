@@ -1,4 +1,7 @@
 // A virtual IP in front of a clone is down while the instance on its node is.
+//
+// A node's `Witness` turns what it observes into marks, the entries of the availability record. `Replayer` derives
+// outages and incidents from the marks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,6 +30,7 @@ function witnessedNode() {
   const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record: replayer }, CIB);
 
   let callId = 0;
+  // Records the result of an operation on n1. The exit code 7 means "not running".
   const perform = (id: string, action: string, seconds: number, rc = 0) => {
     const operation = { action, resource: { id, class: "ocf" }, intervalMs: action === "monitor" ? 10_000 : 0 };
     const outcome = { rc, status: "done", reason: "", startedEpochMs: seconds * 1_000, execTimeMs: 0 };
@@ -34,11 +38,19 @@ function witnessedNode() {
   };
   for (const id of ["web", "ip", "loose-ip", "job"]) perform(id, "start", 1);
 
+  // Records a successful monitor.
   const pass = (id: string, seconds: number) =>
     marks.add(witness.monitored(id, "started", seconds * 1_000, seconds * 1_000));
+  // Each outage as [service, last seen good, seen down, end, whether it is unplanned], in milliseconds.
   const outages = () =>
     replayer.record.services.flatMap(({ id, outages }) =>
-      outages.map((one) => [id, one.lastGoodEpochMs, one.downEpochMs, one.endEpochMs, one.incident !== undefined]),
+      outages.map((outage) => [
+        id,
+        outage.lastGoodEpochMs,
+        outage.downEpochMs,
+        outage.endEpochMs,
+        outage.incident !== undefined,
+      ]),
     );
   return { perform, pass, outages, marks };
 }

@@ -1,4 +1,7 @@
 // The cause of an incident in which the link of a virtual IP is down.
+//
+// A node's `Witness` turns what it observes into marks, the entries of the availability record. `Replayer` derives
+// outages and incidents from the marks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -39,6 +42,7 @@ function witnessedAddress() {
       assert.ok("edits" in plan);
       cluster.change({ id: "update", edits: plan.edits, who: "root@n1", why: "" });
     },
+    /** Publishes on these nodes the state of the link that carries the address. */
     publish(value: CarrierState, ...nodes: number[]): void {
       for (const node of nodes) cluster.input(node, { type: "attribute", name: carrierAttribute("ip"), value });
       cluster.run(2_000);

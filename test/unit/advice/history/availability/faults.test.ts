@@ -13,17 +13,22 @@ import { witnessedCluster } from "./witnessed-cluster.ts";
 const options = { timeout: 300_000 };
 const web: Service = { agent: dummy, prefers: "n2" };
 const withAddress = { web, ip: { agent: dummy, with: "web" } };
-/** The monitor interval of the simulated services, and the detection timeout. */
+/**
+ * The longest uncertainty about the beginning of an outage: the monitor interval of the simulated services, and the
+ * detection timeout.
+ */
 const MAX_RANGE_MS = 10_000 + 1_500;
 
 const outagesOf = ({ services }: AvailabilityRecord, id = "web"): readonly Outage[] =>
   services.find((service) => service.id === id)?.outages ?? assert.fail(id);
+/** An incident as "kinds of its faults: outcome resources". */
 const summaryOf = ({ faults, outcome, resources }: Incident): string =>
   `${faults.map(({ kind }) => kind).join("+")}: ${outcome} ${resources
     .map(({ id }) => id)
     .sort()
     .join(",")}`.trim();
 
+/** Asserts that the recorded outage matches `seen`, the times at which the client found the service down. */
 function assertContains(outage: Outage | undefined, seen: readonly number[], maxRangeMs = MAX_RANGE_MS): void {
   const { lastGoodEpochMs, downEpochMs, endEpochMs = 0 } = outage ?? assert.fail("no outage");
   const [first = assert.fail("the client saw no outage"), last = first] = [seen[0], seen.at(-1)];
@@ -125,6 +130,8 @@ test(
   options,
   async (t) => {
     const { cluster, watch, unseenLosses } = await witnessedCluster(t, { resources: { web } });
+    // Powers `nodes` off for `offMs`, and boots those in `booted`. Returns the unseen losses that are then found, as
+    // "finder: lost node".
     const lossesAfterReboot = async (nodes: readonly string[], offMs: number, booted = nodes): Promise<string[]> => {
       for (const node of nodes) cluster.kill(node);
       await watch(offMs);

@@ -1,4 +1,7 @@
 // The availability of groups: with a disabled member, and in clones.
+//
+// A node's `Witness` turns what it observes into marks, the entries of the availability record. `Replayer` derives
+// outages and incidents from the marks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -39,6 +42,7 @@ function witnessed(resources: string) {
   const witnessOf = (self: number) => new Witness({ self, name: `n${self}`, nameOf: (id) => `n${id}`, ...config }, cib);
   const witnesses = { n1: witnessOf(1), n2: witnessOf(2) };
 
+  // Records the same result for each of the resources in `ids`, which are separated by spaces.
   const perform = (node: keyof typeof witnesses, action: string, ids: string, seconds: number, rc = 0) => {
     for (const id of ids.split(" ")) {
       const operation = { action, resource: { id, class: "ocf" }, intervalMs: action === "monitor" ? 10_000 : 0 };
@@ -48,7 +52,7 @@ function witnessed(resources: string) {
   };
   return {
     perform,
-    /** It passes a monitor, and fails the next at once. */
+    /** The resource passes a monitor, and fails the next at once. */
     crash(node: keyof typeof witnesses, id: string, seconds: number) {
       marks.add(witnesses[node].monitored(id, "started", seconds * 1_000, seconds * 1_000));
       perform(node, "monitor", id, seconds, NOT_RUNNING);
@@ -58,7 +62,7 @@ function witnessed(resources: string) {
       for (const witness of Object.values(witnesses))
         marks.add(witness.changed({ cib, standing: undefined, fencingHistory: [] }, seconds * 1_000));
     },
-    /** The id, the state, and the planned and unplanned downtime of each. */
+    /** Each group as [id, state, planned downtime, unplanned downtime], in seconds. */
     groups: () =>
       groupAvailabilityOf(replayer.record, configuredIn(cib), PERIOD).map(({ id, state, planned, unplanned }) => [
         id,
@@ -69,6 +73,7 @@ function witnessed(resources: string) {
   };
 }
 
+// Each row: what is disabled, the members that therefore stop, the state of the group, and its planned downtime.
 for (const [disabled, stopped, state, downtime] of [
   ["mail", "mail", "up", 0],
   ["app", "mail app", "up", 0],

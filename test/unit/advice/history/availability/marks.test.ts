@@ -1,4 +1,7 @@
 // The set of marks, and what is read from it in cases that the simulated clusters do not produce.
+//
+// A mark is one observation in the availability record, such as "db is up on n1". The helpers take times in seconds.
+// Unless a test says otherwise, a mark is about db on n1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,6 +10,7 @@ import { Replayer } from "../../../../../runtime/advice/history/availability/rep
 import { availabilityOf } from "../../../../../runtime/advice/history/availability/totals.ts";
 import type { Mark, MarkOf } from "../../../../../runtime/model/records/availability/marks.ts";
 
+/** An event that was noticed at `seconds`, and may have happened as early as `earliest`. */
 const at = (seconds: number, earliest = seconds) => ({ epochMs: seconds * 1_000, earliestEpochMs: earliest * 1_000 });
 const db = { resource: "db", node: "n1", isPromotable: true } as const;
 const up = (seconds: number, more: Partial<MarkOf<"up">> = {}): Mark => ({
@@ -22,6 +26,7 @@ const down = (cause: MarkOf<"down">["cause"], seconds: number, earliest: number)
   text: "",
   ...at(seconds, earliest),
 });
+/** The node `by` has noticed the loss of `node`. */
 const lost = (node: string, by: string, seconds: number): Mark => ({
   kind: "lost",
   node,
@@ -38,6 +43,7 @@ function recordOf(...marks: readonly Mark[]) {
   return new Replayer(set).record;
 }
 
+/** For each incident, the kinds of its faults. */
 const causesOf = ({ incidents }: ReturnType<typeof recordOf>) =>
   incidents.map(({ faults }) => faults.map(({ kind }) => kind).join("+"));
 
@@ -120,6 +126,7 @@ test("copies are bounded, keep the state at their horizon, and agree whatever th
     old,
     ...Array.from({ length: 200 }, (_, n) => (n % 2 === 0 ? up(n * 9_000) : down("failed", n * 9_000, n * 9_000))),
   ];
+  // Two copies with a limit of 10 get overlapping parts, and then exchange what the other lacks.
   const [one, other] = [new MarkSet(10), new MarkSet(10)];
   for (const mark of marks.slice(0, 195)) one.add([mark]);
   other.add(marks.slice(100).reverse());

@@ -1,4 +1,11 @@
 // The incidents of remote and guest nodes, as n1 records them from its own results and from the CIB.
+//
+// A node's `Witness` turns what it observes into marks, the entries of the availability record. `Replayer` derives
+// outages and incidents from the marks.
+//
+// The CIBs are written by hand (../../../model/status/remote-cibs.ts). `member(id, running, isLost)` and `remote(name,
+// running, state)` give the status of a node, with the resources that run there. A "!" after a resource means that its
+// monitor has failed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,10 +26,11 @@ const [FULL, WITHOUT_N3] = [members, members.slice(0, 2)].map((some) => ({
   view: { ...ALL.view, members: some },
 }));
 const RESOURCES = [R1, GUEST, resource("web")];
+/** The attributes of a remote node's state: lost and not yet fenced, and fenced. */
 const LOST = 'in_ccm="false" node_fenced="0" systole-owner="1.1.7"';
 const OFF = 'in_ccm="false" expected="down" node_fenced="200"';
 
-/** Times are in seconds. */
+/** The witness of n1, which sees these node states at second 10. Times are in seconds. */
 function witnessed(...states: string[]) {
   const marks = new MarkSet();
   const replayer = new Replayer(marks);
@@ -31,12 +39,13 @@ function witnessed(...states: string[]) {
   const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record: replayer }, cibOf([]));
 
   let cib = cibOf([]);
+  // The CIB changes to these node states.
   const show = (seconds: number, now: string[], standing = FULL, fencingHistory = []): void => {
     cib = cibOf(now);
     marks.add(witness.changed({ cib, standing, fencingHistory }, seconds * 1_000));
     marks.add(witness.reconcile(seconds * 1_000 + 1));
   };
-  /** Leaves the histories alone. */
+  /** Sets the report of web's agent on r1, and leaves the histories alone. */
   const report = (seconds: number, value: string | null): void => {
     const edited = applyEdits(cib, [attributeEdit(cib, "r1", "systole-report-web", value) ?? assert.fail()]);
     cib = edited.ok ? edited.cib : assert.fail(edited.reason);
@@ -69,12 +78,13 @@ function witnessed(...states: string[]) {
     } as const;
     marks.add(witness.result({ ...result, operation, node: 1, incarnation: 1 }));
   };
+  // The faults of each incident, and each outage as "service from-to kind". An end of 0 means that it goes on.
   const summary = () => {
     const { incidents, services } = replayer.record;
     const outages = services.flatMap(({ id, outages }) =>
       outages.map(
-        (one) =>
-          `${id} ${one.lastGoodEpochMs / 1_000}-${(one.endEpochMs ?? 0) / 1_000} ${one.incident ? "unplanned" : "planned"}`,
+        (outage) =>
+          `${id} ${outage.lastGoodEpochMs / 1_000}-${(outage.endEpochMs ?? 0) / 1_000} ${outage.incident ? "unplanned" : "planned"}`,
       ),
     );
     return { faults: incidents.map(({ faults }) => faults.map(({ kind, node }) => `${kind} ${node}`)), outages };

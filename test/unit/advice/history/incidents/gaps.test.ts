@@ -1,4 +1,7 @@
 // Incidents from histories that are incomplete, or hard to get from a simulated cluster.
+//
+// `LOSS` and `RECOVERY` (histories.ts) are the events of a failover: n2 is lost with web, and web starts on n3. `at`
+// makes an event, and `statusWith` the present status. Both take the milliseconds since n2 was last heard.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +11,7 @@ import type { HistoryEvent, Incident } from "../../../../../runtime/advice/histo
 import type { ClusterStatus } from "../../../../../runtime/model/status/schema.ts";
 import { at, LOSS, RECOVERY, statusWith } from "./histories.ts";
 
+/** The only incident that these events yield. */
 function incident(events: readonly HistoryEvent[], status: ClusterStatus): Incident {
   const sorted = events.toSorted((one, other) => one.epochMs - other.epochMs);
   const [found, ...more] = incidentsOf({ events: sorted, sinceEpochMs: 0, status });

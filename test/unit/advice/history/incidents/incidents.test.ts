@@ -1,4 +1,6 @@
 // Incidents from the event histories of simulated clusters: what they say must be what happened.
+//
+// `incidents(node)` (recorded-cluster.ts) gives the incidents as a client of that node sees them, oldest first.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,6 +13,7 @@ import { recordedCluster } from "./recorded-cluster.ts";
 
 const options = { timeout: 300_000 };
 const web: Service = { agent: dummy, prefers: "n2" };
+/** A database whose primary prefers n2, with its address. */
 const pair = { db: { agent: database, promotable: true, prefers: "n2" }, ip: { agent: dummy, with: "db" } };
 
 function only(incidents: readonly Incident[]): Incident {

@@ -93,7 +93,7 @@ function endOf({ periods }: AffectedResource): number {
   return startEpochMs + durationMs;
 }
 
-/** Returns the service that is to crash after each of its next starts, if any. */
+/** Injects a random fault. Returns the service that is to crash after each of its next starts, if any. */
 function inject(cluster: TestCluster, random: Random): string | undefined {
   const id = random.pick(SERVICES);
   const host = cluster.where(id);
