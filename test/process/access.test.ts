@@ -11,14 +11,14 @@ import { connectApi } from "../../runtime/client/connection.ts";
 import { API_LIMITS } from "../../runtime/protocol/control/schema.ts";
 import { Cluster, type ClusterNode, type CommandResult, PROGRAM, pairs } from "../lab/cluster.ts";
 
-/** IDs that no user or group of this machine has. */
+/** The read-only group, the group that may make changes, and a user. This machine uses none of these IDs. */
 const [LOOK, CHANGE, ANN] = [54_321, 54_322, 54_001];
 const PASSWORD = "kiwi-7fence";
 
 const canBeOthers = spawnSync("setpriv", ["--reuid", `${ANN}`, "--clear-groups", "true"]).status === 0;
 const skip = canBeOthers ? false : "missing: the right to run programs as other users (root)";
 
-/** Runs a command as a user who is in these groups only. */
+/** Runs a command as the user ANN, who is in these groups only. */
 function as(groups: readonly number[], node: ClusterNode, ...words: readonly string[]): CommandResult {
   const who = ["--reuid", `${ANN}`, "--regid", `${ANN}`];
   const member = groups.length === 0 ? ["--clear-groups"] : ["--groups", groups.join()];
@@ -28,6 +28,7 @@ function as(groups: readonly number[], node: ClusterNode, ...words: readonly str
   return { code: status, out: stdout, err: stderr };
 }
 
+/** Starts one node with both groups, an audit log, and a fence device that has PASSWORD. */
 async function begin(
   t: TestContext,
 ): Promise<{ readonly cluster: Cluster; readonly node: ClusterNode; readonly audit: string }> {
@@ -128,7 +129,7 @@ test("read-only users who take all their connections leave those of root alone",
   const held = await connectApi(node.socketPath);
   t.after(() => held.close());
 
-  // It reports the first refusal, so by then its slots and its queue are full.
+  // The script prints a line when it is refused. By then, its connection slots and its queue are full.
   const flood = `for (let i = 0; i < ${3 * API_LIMITS.readers}; i += 1) require("net").connect(process.argv[1])
     .on("error", () => {}).on("data", (line) => /too-many-clients/.test(line) && console.log("full"));`;
   for (const uid of [ANN, ANN + 1]) {

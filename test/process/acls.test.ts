@@ -17,13 +17,15 @@ import { requires } from "../lab/requires.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 import { logIn, openFeed, send, spawnWeb } from "./web/http-client.ts";
 
-/** These exist only in the node's mount namespace. */
+/** These users exist only in the node's mount namespace (WITH_USERS). All are in ADMINS, and bob also in AUDITORS. */
 const USERS = { ann: 54_001, bob: 54_002, eve: 54_003 } as const;
 const [ADMINS, AUDITORS] = [54_322, 54_323];
 const WITH_USERS = 'mount --bind "$0/passwd" /etc/passwd; mount --bind "$0/group" /etc/group; exec "$@"';
 
 const PASSWORD = "kiwi-7shop";
+/** The exit code of `systole` for a refusal. */
 const NOT_ALLOWED = 77;
+/** The exit code of Pacemaker's commands for a refusal. */
 const INSUFFICIENT_PRIVILEGES = 4;
 
 const WEB = `<primitive id="web" class="ocf" provider="lab" type="marker">
@@ -33,6 +35,7 @@ const ACLS = `<tags><tag id="shop"><obj_ref id="web"/></tag></tags><acls>
 <acl_role id="auditor"><acl_permission id="reads" kind="read" xpath="/cib"/></acl_role>
 <acl_group id="auditors"><role id="auditor"/></acl_group></acls></configuration>`;
 
+/** The OCF script of `web`. The service runs while the file `state` exists, and each start is logged. */
 const agent = (state: string): string => `#!/bin/sh
 case $1 in
   meta-data) echo '<resource-agent name="marker"><parameters><parameter name="password"/></parameters></resource-agent>' ;;
@@ -62,7 +65,7 @@ async function begin(t: TestContext) {
   const metrics = { address: "127.0.0.1", port: await freePort() };
   cluster.configure(node, { agentFolders: [agents], access: { change: `${ADMINS}` }, metrics });
 
-  /** A line of `systole`, or of one of Pacemaker's commands. */
+  /** Runs the arguments of `systole`, or one of Pacemaker's commands, as this user. Asserts the exit code. */
   const run = async (user: keyof typeof USERS | "root", line: string, code = 0): Promise<string> => {
     const [first = "", ...rest] = line.split(" ");
     const isTool = /^(crm_|cibadmin)/.test(first);
@@ -95,6 +98,7 @@ async function begin(t: TestContext) {
 
 type Lab = Awaited<ReturnType<typeof begin>>;
 
+/** Asserts that the text shows `web`, which the tag `shop` names, and no other resource, secret or role. */
 function assertOnlyShop(text: string): void {
   assert.match(text, /web/);
   assert.doesNotMatch(text, new RegExp(`ledger|${PASSWORD}|auditor`));
@@ -199,6 +203,7 @@ test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e
   const { cluster, node, run, stored, scrapes } = lab;
 
   await t.test("ACLs that an earlier release has stored need an activation", async () => {
+    // Release 0.1.0.
     await cluster.startAll(releaseProgram("7e4af94"));
     await cluster.give(node, stored({ "enable-acl": "true" }));
     cluster.signal(node, "SIGTERM");

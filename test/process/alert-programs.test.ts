@@ -28,6 +28,7 @@ test("alert add warns of each program that alert test would refuse", async (t) =
     if ((await run("test", `a${at}`)).code !== 0) refused.push(name);
   }
 
+  // Under root, alert programs run as another user, who cannot execute a file of mode 0700.
   const ofRoot = process.getuid?.() === 0 ? ["allowed/private"] : [];
   const expected = ["allowed/plain", ...ofRoot, "outside", "allowed/missing"];
   assert.deepEqual({ warned, refused }, { warned: expected, refused: expected });

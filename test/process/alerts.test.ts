@@ -20,7 +20,7 @@ const KEY = "a key for signatures";
 /** Time for a node to write its record, to compare it with the others, and to send what it finds there. */
 const QUIET_MS = 4_000;
 
-/** A plugin that fails to accept alerts. */
+/** The source of an alert sink whose `deliver` is this code. */
 const sink = (name: string, body: string): string => `import { defineAlertSink, Type } from "systole/sdk";
 export default defineAlertSink({
   name: "${name}", summary: "Takes nothing", parameters: Type.Object({}),
@@ -31,7 +31,7 @@ export default defineAlertSink({
 /** Records the alerts that a web server received, by path. */
 class Receiver {
   readonly told = new Map<string, Alert[]>();
-  /** Problems found in requests. */
+  /** Requests with a wrong signature or delivery id. The custom sink, which posts to /own, sends neither. */
   readonly wrong: string[] = [];
   port = 0;
   #server: Server | undefined;
@@ -86,6 +86,7 @@ function webhook(id: string, values: Readonly<Record<string, string>>, inner = "
   return `<alert id="${id}" path="systole:webhook"><instance_attributes id="${id}-i">${pairs(`${id}-i`, values)}</instance_attributes>${ALL}${inner}</alert>`;
 }
 
+/** An alert without parameters or recipients. */
 function bare(id: string, path: string, meta: Readonly<Record<string, string>> = {}): string {
   return `<alert id="${id}" path="${path}"><meta_attributes id="${id}-m">${pairs(`${id}-m`, meta)}</meta_attributes>${ALL}</alert>`;
 }
@@ -96,7 +97,7 @@ async function command(cluster: Cluster, node: ClusterNode, ...args: readonly st
   return output.out;
 }
 
-/** Starts nodes in one view, failing sinks, and a program that logs its alerts. */
+/** Starts three nodes that have two failing sinks, and an alert program that logs to the file `heard`. */
 async function begin(t: TestContext) {
   const cluster = await Cluster.create(t, {
     losesNodes: true,
@@ -134,6 +135,8 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}`;
   const recipients = `<recipient id="first" value="${url}/first"/><recipient id="second" value="${url}/second"/>`;
+
+  // A recipient that is down until the end of the test. Its first start only finds it a port.
   const away = new Receiver(t);
   await away.start();
   away.stop();
@@ -365,6 +368,7 @@ test("a power cut of all nodes pages once, and a later stop with --keep-services
 
   const losses = () =>
     receiver.at("/pager").flatMap((alert) => (alert.kind === "node" && alert.cause === "restarted" ? alert.node : []));
+  /** Waits until the availability record has this many outages, and `web` runs on n2 again. */
   const recordHas = (outages: number) =>
     eventually(async () => {
       const { services } = await cluster.client(two).call("availability", { sinceEpochMs: 0 });
@@ -428,5 +432,7 @@ export default defineResourceAgent({
 
   rmSync(outage);
   await eventually(() => codes().length > 1, "the all-clear is sent");
+
+  // OCF exit codes: degraded, then running.
   assert.deepEqual(codes(), [190, 0]);
 });

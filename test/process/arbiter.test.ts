@@ -11,8 +11,9 @@ import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
 
-/** The nodes communicate on the first link, and reach the arbiter on the second. */
+/** The link on which the nodes communicate. They reach the arbiter on the other link. */
 const NODES_LINK = 0;
+/** The id of the machine that runs the arbiter instead of a node. */
 const THIRD_PLACE = 3;
 const ARBITER_PORT = 7800;
 
@@ -66,6 +67,7 @@ test("one partition continues with the arbiter's vote, and the other never does 
     return states.every((quorum) => quorum?.arbiter?.votes === true && quorum.arbiter.reachable === true) || undefined;
   });
 
+  // Unplug the link between the nodes.
   networks.cable(one.id, NODES_LINK, false);
   const [winner, loser] = await cluster.until("one half has quorum, and the other knows that it has none", () => {
     const halves = [

@@ -53,6 +53,8 @@ test("the record on three nodes", async (t) => {
 
       assert.deepEqual(await causes(one), ["operation-failed", "rule"]);
       const [web] = JSON.parse(await run("availability", "web", "--json")).services;
+
+      // The restart was planned. The crash and the rule were not.
       assert.deepEqual([web.state, web.planned.outages, web.unplanned.outages], ["up", 1, 2]);
       assert.equal(await run("cib", "history", "--json"), history);
     },

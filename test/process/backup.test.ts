@@ -25,6 +25,7 @@ test("a cluster restored from a backup has the configuration and its history on 
   assert.equal(statSync(file).mode & 0o777, 0o600);
   const { changes } = await cluster.client(one).call("cib-history", { limit: 10 });
 
+  // A restore is refused while the node runs (exit code 75), and without --overwrite while it has a store (73).
   const running = await cluster.systole(undefined, "restore", file, one.configPath, "--overwrite");
   assert.equal(running.code, 75, running.err);
   for (const node of cluster.nodes) await cluster.powerOff(node);
@@ -41,7 +42,7 @@ test("a cluster restored from a backup has the configuration and its history on 
   await cluster.together(one, two, three);
   await cluster.runs(three, "app");
   for (const node of cluster.nodes) {
-    // A restore that has to drop records of the cluster logs that.
+    // If a restore drops records of the cluster, it adds a change of its own to the history.
     const restored = (await cluster.client(node).call("cib-history", { limit: 10 })).changes;
     assert.deepEqual(
       restored.filter(({ who }) => who !== "systole restore"),

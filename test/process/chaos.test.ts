@@ -55,6 +55,7 @@ test("seconds of random faults on real nodes", { skip, concurrency: true }, asyn
 
 test("an acknowledged change that is missing, stale or of unknown origin is detected", () => {
   const ledger = new Ledger();
+  /** What the checker reports for a configuration in which `change-0`, `change-1` and so on have these values. */
   const found = (...values: readonly number[]): string | undefined => {
     const pairs = values.map((value, at) => element("nvpair", { id: `change-${at}`, value: `${value}` }));
     return ledger.missing(element("configuration", {}, pairs), ledger.acknowledged);

@@ -19,7 +19,10 @@ import { memberAddArgs, mustRun, stop } from "./three-of-four.ts";
 const REFERENCE = "secret:cluster:word";
 const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit: 1_000 };
 
-/** Each program needs a password that the file `accepted` lists, and prints one that it refuses. */
+/**
+ * An OCF agent, a fence agent and an alert program. The agents accept only the passwords in the file `accepted`, and
+ * the alert program refuses every secret. Each prints a password that it refuses.
+ */
 const PROGRAMS = {
   "agents/trial/login": `running=$HOME_OF_TEST/running-$SYSTOLE_NODE
 case $1 in start | stop) echo "$1" >>"$HOME_OF_TEST/transitions" ;; esac
@@ -73,6 +76,7 @@ login() { grep -qxF -- "$1" "$HOME_OF_TEST/accepted" || { echo "refused $1" >&2;
     printed.push(out, err);
     return JSON.parse(out);
   };
+  /** Sets the passwords that the agents accept. */
   const accept = (...words: string[]) => writeFileSync(at("accepted"), `${words.join("\n")}\n`);
   return { cluster, at, configure, run, accept, printed };
 }
@@ -121,6 +125,8 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
   const { cluster, at, configure, run, accept, printed } = await createCluster(t, 4);
   const [one, two, three, four] = cluster.nodes;
   assert.ok(one && two && three && four);
+
+  // The cluster begins with three nodes. n4 is added later.
   const nodes = JSON.parse(readFileSync(one.configPath, "utf8")).nodes.slice(0, 3);
   configure(four);
   for (const node of [one, two, three]) configure(node, { nodes });
@@ -153,7 +159,7 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
     [],
   );
 
-  // Nor do mistakes, even across a restart of the node.
+  // Nor do wrong values, even across a restart of the node: it keeps the last value that worked ("pinned").
   for (const stdin of ["kiwi-7", "kiwi-8"]) await run(two, "secret set word", { stdin });
   await mustRun(cluster, three, "stop", "--keep-services");
   await cluster.ended(three);
@@ -232,6 +238,8 @@ test("cibsecret moves a password out of the configuration and back, and never re
   await cluster.give(node, configuration(cluster, { resources: DB.replace(REFERENCE, "kiwi-1") }));
   await cluster.runs(node, "db");
   const since = cluster.watch.events.length;
+
+  // Pacemaker's exit codes: 64 usage, 78 invalid configuration, 105 no such object, 108 exists, 109 multiple.
   await call("cibsecret get db word", 78);
   await call("cibsecret set db word kiwi-2", 78);
   await call("cibsecret unstash db word", 105);
@@ -301,7 +309,7 @@ test("what lacks its secret after a restore starts when it is set, and can be st
   for (const words of ["word kiwi-0", "word=kiwi-0", "../word"])
     assert.equal((await run(node, `secret set ${words}`, { stdin: "x" })).error?.code, "usage");
 
-  // A reference is no invalid number.
+  // A reference to a secret is accepted where a number is expected.
   const typed = "resource create probe ping --param hosts=127.0.0.1 --param multiplier=secret:cluster:word --plan";
   assert.equal((await run(node, typed)).error, undefined);
 

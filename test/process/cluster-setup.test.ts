@@ -1,4 +1,7 @@
 // Tests cluster setup from empty machines: one command on each of three machines, and one for the service.
+//
+// The first argument of `run` and `does` is the machine's number; `does` also asserts success. `place` and `addresses`
+// give the flags for a machine's directory, name and addresses (machines.ts).
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -19,8 +22,8 @@ test("from empty directories to a running service", { skip }, async (t) => {
     (await run(1, "cluster", "init", "shop", ...place(1))).err,
     /several addresses: 10\.99\.1\.1, 10\.99\.2\.1/,
   );
-  const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
-  const token = /systole cluster join (\S+)/.exec(began)?.[1] ?? "";
+  const shown = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
+  const token = /systole cluster join (\S+)/.exec(shown)?.[1] ?? "";
 
   const few = await run(2, "cluster", "join", token, ...place(2));
   assert.match(few.err, /have 2 addresses each/);
@@ -57,8 +60,8 @@ test("two nodes are set up by flags alone, and a third joins while the service r
   const { run, does, addresses, place, folder: directory } = machines(t, 3);
   const flags = ["--two-node", "--detection-timeout", "3s", "--set", "persistTimeoutMs=20000"];
   const metrics = ["--set", "metrics.address=10.99.2.1", "--set", "metrics.port=7406"];
-  const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
-  const token = /systole cluster join (\S+)/.exec(began)?.[1] ?? "";
+  const shown = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
+  const token = /systole cluster join (\S+)/.exec(shown)?.[1] ?? "";
   const joining = (id: number) => ["cluster", "join", token, ...place(id), ...addresses(id)];
   // An abandoned join does not use up the second place.
   await does(3, ...joining(3), "--no-start");
@@ -94,7 +97,7 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
   background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", directory(3));
   const tokenFile = join(directory(3), "token");
   await eventually(() => existsSync(tokenFile) && readFileSync(tokenFile).length > 0, "the arbiter's token");
-  const began = await does(
+  const shown = await does(
     1,
     ...init,
     "--arbiter",
@@ -102,7 +105,7 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
     "--arbiter-token-file",
     tokenFile,
   );
-  await does(2, "cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2));
+  await does(2, "cluster", "join", /systole cluster join (\S+)/.exec(shown)?.[1] ?? "", ...place(2), ...addresses(2));
   await eventually(async () => /the arbiter has a vote; it is reachable/i.test(await does(2, "status")), "the vote");
 });
 
@@ -110,8 +113,8 @@ test("a two-node cluster shrinks to one while its service keeps running, and the
   skip,
 }, async (t) => {
   const { run, does, addresses, place, folder: directory } = machines(t, 2);
-  const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
-  const join = ["cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2)];
+  const shown = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
+  const join = ["cluster", "join", /systole cluster join (\S+)/.exec(shown)?.[1] ?? "", ...place(2), ...addresses(2)];
   // Leftovers of an interrupted attempt are detected before the cluster is contacted.
   mkdirSync(`${directory(2)}/state/cib`, { recursive: true });
   assert.match((await run(2, ...join)).err, /has left .*state\/cib here\. Nothing was changed/);

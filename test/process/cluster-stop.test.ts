@@ -21,6 +21,8 @@ test("one command stops a cluster, and one starts it with the same placement", a
   await cluster.give(n1, configuration(cluster, { resources }));
   for (const id of SERVICES) await cluster.runs(n1, id);
   await runCommand(cluster, n1, "defaults", "set", "resource-stickiness", "100");
+
+  // Make an uneven placement, which only stickiness keeps.
   for (const [id, node] of [
     ["a", "n3"],
     ["b", "n3"],

@@ -1,4 +1,5 @@
-// The template `command` against a real Redis. Each operation is a new process of Systole, as after a restart.
+// Tests the agent of the template `command` against a real Redis. Each operation is a new process of Systole, as after
+// a restart.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -45,6 +46,7 @@ function deployment(t: TestContext) {
     for (const pid of pids.filter(isAlive)) process.kill(pid, "SIGKILL");
     rmSync(directory, { recursive: true, force: true });
   });
+  /** One resource. `expect` runs an operation and asserts its exit code; `start` and `pid` return the server's pid. */
   const instance = (resource: string, program = path("current/server")) => {
     const socket = path(`${resource}.sock`);
     const options = ["--resource", resource, "--state", path("state")];

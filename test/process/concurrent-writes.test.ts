@@ -9,6 +9,7 @@ import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 
 const { connect }: typeof import("systole/client") = await import(join(ROOT, "dist/client.mjs"));
 
+/** The arguments and the output of `cluster-tool` are hex-encoded. */
 const hex = (text: string): string => Buffer.from(text).toString("hex");
 
 test("concurrent writers neither overwrite nor starve each other", async (t) => {

@@ -54,6 +54,8 @@ for (const operation of ["start", "stop"] as const) {
     assert.equal(runs.flat().length, 1, "it runs once");
     for (const node of [survivor, other]) {
       const status = await statusSection(cluster, node);
+
+      // The status -1 marks a pending operation.
       assert.doesNotMatch(JSON.stringify(status), /"op-status":"-1"/);
       const cib = element("cib", {}, [status]);
       const active = cluster.nodes.filter(({ id }) => activeResources(cib, `${id}`).includes("app"));

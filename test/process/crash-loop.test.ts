@@ -1,4 +1,6 @@
 // What the commands say of a service that exits soon after each start, and has no other node.
+//
+// The error code "held" means that the cluster has not reached the requested state.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

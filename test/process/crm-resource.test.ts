@@ -1,4 +1,7 @@
 // Tests the commands of crm_resource that need running nodes.
+//
+// Expected exit codes are Pacemaker's: 7 not running, 107 unsafe and 124 timeout. A line that begins with a flag is one
+// of crm_resource.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +10,10 @@ import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 
-/** Runs where the file `NODE` exists. A start waits while the file `hold` exists. */
+/**
+ * An OCF script whose service runs on a node while a file with that node's name exists. A start waits while the file
+ * `hold` exists.
+ */
 const AGENT = `#!/bin/sh
 state=$OCF_RESKEY_directory/$OCF_RESKEY_CRM_meta_on_node
 case $1 in
@@ -68,6 +74,7 @@ test("crm_resource on two nodes", async (t) => {
     const before = await starts();
     await run(n2, "-r copies --restart -N n2");
     assert.deepEqual(
+      // The operation history is unchanged on n1, and has changed on n2.
       (await starts()).map((text, at) => text === before[at]),
       [true, false],
     );

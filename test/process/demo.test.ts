@@ -19,11 +19,13 @@ const MIN_FAILOVER_MS = 0.8 * DETECTION_MS;
 interface Run {
   readonly status: number | null;
   readonly stdout: string;
+  /** The files that remain in its temporary directory. */
   readonly left: readonly string[];
+  /** The number of its processes that remain. */
   readonly alive: number;
 }
 
-async function once(...options: readonly string[]): Promise<Run> {
+async function runDemoOnce(...options: readonly string[]): Promise<Run> {
   const directory = mkdtempSync(join(tmpdir(), "systole-test-"));
   const marker = `SYSTOLE_TEST_RUN=${directory}`;
   const child = spawn(
@@ -50,7 +52,7 @@ describe("the demo, without interaction", () => {
     test(`fails over with ${options} and leaves nothing behind`, {
       skip: options !== "--kill kill" && skipIfQuick,
     }, async () => {
-      const run = await once(...options.split(" "));
+      const run = await runDemoOnce(...options.split(" "));
       assert.equal(run.status, 0, run.stdout);
 
       const lines = run.stdout.trimEnd().split("\n");

@@ -32,6 +32,7 @@ function run(project: string, program: string, args: readonly string[], expected
   return stdout + stderr;
 }
 
+/** A project with an import map. Its agent is faulty, so that some rules are broken. */
 const MAPPED = {
   "deno.jsonc": '{ "imports": { "@/": "./lib/", "word": "npm:words@1" }, /* note */ }',
   "node_modules/words/package.json": '{ "name": "words", "version": "1.0.0", "type": "module", "main": "index.js" }',

@@ -36,6 +36,7 @@ const isCommand = ({ language }: Block): boolean => ["sh", "console"].includes(l
 const directory = mkdtempSync(join(tmpdir(), "systole-docs-"));
 let cluster: DemoCluster;
 let watch: ClusterWatch;
+/** The CIB before any page has changed it. */
 let untouched = "";
 /** The `fingerprint` after the last `restore`. */
 let restored = "";
@@ -93,7 +94,7 @@ async function restore(): Promise<void> {
   await place(undefined);
 }
 
-/** What a page can change in the cluster. */
+/** Summarises what a page can change in the cluster: the configuration, and which nodes run. */
 async function fingerprint(): Promise<string> {
   const client = watch.client(cluster.nodes[0]?.name ?? "");
   assert.ok(client);
@@ -190,6 +191,7 @@ class Numbers {
     }
   }
 
+  /** The command with the actual change numbers. */
   in(command: string): string {
     if (!/^systole cib (show|undo|diff) /.test(command)) return command;
     return command.replace(/(?<= )\d+\b/g, (name) => this.#actual.get(name) ?? name);

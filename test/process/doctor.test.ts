@@ -9,6 +9,7 @@ import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", { ping: "iputils-ping" });
 
+/** The command of a problem that every test node has, because it runs as root outside a systemd unit. */
 const FALLBACK_COMMAND = "systemctl status systole";
 
 interface Found {

@@ -1,5 +1,6 @@
-// Tests shutdown-lock through a rolling upgrade of real nodes: it stays dormant, and holds the service once it is
-// activated.
+// Tests shutdown-lock through a rolling upgrade of real nodes, from 0.1.0 (7e4af94) over 0.2.0 (83d274e) to this build.
+// A value that an earlier release has stored stays dormant, without effect, until it is set again. Then it keeps the
+// service from leaving a stopped node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

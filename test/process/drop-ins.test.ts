@@ -10,6 +10,7 @@ import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 
+/** The source of an agent whose start writes its `summary` into a file, which shows the version that ran. */
 const lamp = (summary: string, name = "lamp"): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "${name}",
@@ -22,6 +23,7 @@ export default defineResourceAgent({
 });
 `;
 
+/** Writes a file into the node's drop-in directory, and returns its path. */
 function drop(node: ClusterNode, name: string, text: string): string {
   const file = join(node.directory, "plugins.d", name);
   mkdirSync(dirname(file), { recursive: true, mode: 0o755 });
@@ -52,7 +54,7 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   const { run, states, lock } = operator(cluster);
   const light = join(cluster.directory, "light");
 
-  // Without quorum it is discovered, but cannot be approved.
+  // Without quorum, a drop-in is discovered, but cannot be approved.
   cluster.start(one);
   await eventually(() => cluster.status(one), "n1 answers");
   const file = drop(one, "lamp.ts", lamp("first"));
@@ -102,6 +104,8 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   assert.equal(readFileSync(light, "utf8"), "first", "the resource was not restarted");
 
   rmSync(file);
+
+  // A file that is only half written.
   drop(two, "lamp.ts", lamp("third").slice(0, 200));
   assert.deepEqual([await states(one), await states(two)], [{}, { "lamp.ts": "refused" }]);
   for (const node of cluster.nodes) await cluster.powerOff(node);

@@ -35,6 +35,7 @@ test("every example in the help is a valid command line", { skip: requires("name
   // Examples that stop the node run last.
   usable.sort((one, other) => Number(one.startsWith("systole stop")) - Number(other.startsWith("systole stop")));
 
+  /** The commands that have run in a process of their own. */
   const loaded = new Set<string | undefined>();
   for (const example of usable) {
     const args = example

@@ -22,11 +22,13 @@ test("a failover that would fail for a minute is a warning and an alert, unless 
   await cluster.runs(n1, "app", (on) => on === "n1");
 
   const run = async (...words: string[]) => assert.equal((await cluster.systole(n1, ...words)).code, 0);
+  /** The number of warnings of `status --check`. */
   const warnings = async (): Promise<number> => {
     const { level, texts } = JSON.parse((await cluster.systole(n1, "status", "--check", "--json")).out);
     assert.ok(level <= 1, texts);
     return level === 0 ? 0 : texts.length;
   };
+  /** Waits for the verdict, with the codes of the problems that are not yet confirmed, and of the confirmed ones. */
   const shows = (verdict: string, unconfirmed: readonly string[], faults: readonly string[]) =>
     eventually(async () => {
       const { readiness = assert.fail() } = await readStatus(cluster.client(n1));

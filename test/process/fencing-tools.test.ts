@@ -1,4 +1,6 @@
 // Tests stonith_admin and the stand-ins of Corosync's tools against running nodes.
+//
+// The second argument of `output` is the expected exit code; 105 means that there is no such object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,6 +8,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, processesOf } from "../lab/cluster.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 
+/** Returns a function that runs a tool's command line against this node. */
 const on =
   ({ socketPath }: ClusterNode) =>
   (line: string) => {

@@ -9,8 +9,8 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type CommandResult, configuration, PROGRAM } from "../lab/cluster.ts";
 
 /**
- * `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else
- * does.
+ * The source of an agent that calls libc, and keeps its files in `marks`. Loading it creates `loaded`. Its start writes
+ * the pid that libc reports into `on`. Its monitor aborts the process once if the file `crash` exists.
  */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";

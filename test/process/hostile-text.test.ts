@@ -10,9 +10,10 @@ import { onTerminal } from "./terminal.ts";
 
 const DIST = join(import.meta.dirname, "../../dist");
 
-/** A CIB cannot hold the escape character, but it holds these. */
+/** Hostile text that a CIB can store, which excludes the escape character. */
 const STORED = "hostile\nFORGED\rX\u007f\u009b31m\u202e";
 const IN_XML = STORED.replace("\n", "&#10;").replace("\r", "&#13;");
+/** Hostile text for arguments and output, with escape sequences. */
 const TYPED = `${STORED}\u001b[2J\u001b]0;title\u0007`;
 const UNSAFE = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/u;
 
@@ -20,7 +21,7 @@ const RESOURCES = `<primitive id="web" class="ocf" provider="systole" type="dumm
   <meta_attributes id="web-meta"><nvpair id="web-note" name="note" value="${IN_XML}"/></meta_attributes>
 </primitive>`;
 
-/** Each shows one of the texts. */
+/** Commands whose output contains one of the hostile texts. */
 const VIEWS = [
   ["status", "--full"],
   ["events"],

@@ -1,5 +1,7 @@
 // Tests bad input and bad disks on a running node: invalid configuration files from the command line, and a full or
 // read-only disk. Each is refused atomically with a clear message, and services keep running.
+//
+// The exit codes are 65 for invalid data, and 74 for a disk error.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,7 +20,7 @@ const bombs = Array.from({ length: 12 }, (_, index) => `<!ENTITY e${index + 1} "
   "",
 );
 
-/** Each input, and the expected error message. */
+/** A description, the file's content, and the expected error message. */
 const HOSTILE: readonly (readonly [string, string | Buffer, RegExp])[] = [
   ["no XML", "hello", /line 1, column 5: Not well-formed XML/],
   ["nothing", "", /must contain a root element/],
@@ -73,22 +75,22 @@ test("hostile configurations are refused atomically with element, id and reason,
     return out.includes(PREFLIGHT_ATTRIBUTE) && out;
   }, "the node has published its preflight results");
 
-  for (const [index, [what, content, args]] of HOSTILE.entries()) {
+  for (const [index, [what, content, message]] of HOSTILE.entries()) {
     const file = join(cluster.directory, `bad-${index}.xml`);
     writeFileSync(file, content);
     const output = await cluster.systole(node, "cib", "apply", file);
     assert.equal(output.code, 65, `${what}: ${output.out}${output.err}`);
-    assert.match(output.err, args, what);
+    assert.match(output.err, message, what);
   }
   const after = (await cluster.systole(node, "cib", "query")).out;
   assert.equal(after.slice(after.indexOf("<configuration")), before.slice(before.indexOf("<configuration")));
   await cluster.runs(node, "app");
 });
 
-const mount = allowed("unshare", "--mount", "true") ? false : "a file system cannot be mounted here: needs root";
+const cannotMount = allowed("unshare", "--mount", "true") ? false : "a file system cannot be mounted here: needs root";
 
 test("a full disk stops only that node, with a message; it does not restart on a full or read-only disk", {
-  skip: mount,
+  skip: cannotMount,
 }, async (t) => {
   const disk = mkdtempSync(join(tmpdir(), "systole-disk-"));
   const cluster = await Cluster.create(t, { losesNodes: true });

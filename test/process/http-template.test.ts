@@ -13,7 +13,7 @@ import { ROOT } from "../docs/pages.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 
 const AGENT = join(ROOT, "templates/resource-agent-http/example-address.ts");
-/** The agent keeps a tenth of it to give its answer. */
+/** The agent reserves a tenth of this timeout to give its answer. */
 const MONITOR_TIMEOUT = "10s";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-http-template-"));

@@ -22,7 +22,7 @@ function service(id: string, parameters: Readonly<Record<string, string>>, start
 
 test("a share that hangs stops neither the node nor resources elsewhere", { skip, timeout: 300_000 }, async (t) => {
   const fuse = openSync("/dev/fuse", "r+");
-  // This fails the calls that hang.
+  // Closing the device fails the calls that hang.
   t.after(() => closeSync(fuse));
   const cluster = await Cluster.create(t, { nodes: 1, machines: prefixedMachines(() => ["unshare", "--mount"]) });
   const node = cluster.node("n1");
@@ -55,8 +55,11 @@ test("a share that hangs stops neither the node nor resources elsewhere", { skip
   await cluster.runs(node, "early");
   await eventually(() => readFileSync(at("share-upper/log"), "utf8") === `${at("share")}\n`, "it writes its log file");
 
+  // From here on, `share` hangs. `other` keeps working.
   mount("fuse", "fd=3,rootmode=40000,user_id=0,group_id=0", at("share"));
   const sleep = { program: "sleep", arguments: "600" };
+
+  // Resources that each reach the hung share in another way.
   const hung = Object.entries({
     program: { program: at("share/app") },
     interpreter: { program: at("script") },

@@ -1,5 +1,5 @@
-// Tests that the kit runs the same code as a cluster: under `systole conform`, and in tests with and without the module
-// hook.
+// Tests that the conformance kit runs a plugin's code as a cluster does: under `systole conform`, and in the author's
+// tests with and without the module hook.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -15,7 +15,7 @@ after(() => rmSync(base, { recursive: true, force: true }));
 
 const HOOK = ["--import", "systole/sdk/testing/register"];
 
-/** A correct agent. `top` is its line 2, and `inStop` is in its line 8. */
+/** The source of a correct agent, with code inserted: `top` as line 2, `inStop` in line 8, and `more` as members. */
 function agent({ top = "", inStop = "", more = "" }): string {
   return `import { defineResourceAgent, Type } from "systole/sdk";
 ${top}
@@ -32,6 +32,7 @@ const KIT_TEST = `import { createFakeWorld, testResourceAgent } from "systole/sd
 import agent from "./marker.ts";
 testResourceAgent(agent, { world: () => createFakeWorld({ commands: { touch: () => ({}) } }) });`;
 
+/** Writes a plugin project. TOUCHED in its files becomes a path that exists only if a real `touch` has run. */
 function project(files: Readonly<Record<string, string>>) {
   const directory = mkdtempSync(join(base, "project-"));
   const all = { "package.json": '{ "name": "marker", "type": "module" }', "marker.test.ts": KIT_TEST, ...files };

@@ -1,4 +1,7 @@
 // Tests nodes whose machine is not ready when they start: its address or its time comes later.
+//
+// A blank node has lost its state directory. Its peers drop its datagrams with the code "old-life" while its
+// incarnation, which comes from its clock, is lower than the one that they know.
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +29,7 @@ test("a node waits for its address", { skip: requires("namespaces") }, async (t)
   await cluster.together(node);
 });
 
-/** A node with this environment is in 1970 until `set` is called. */
+/** Returns an environment in which a node's clock shows 1970 until `set` is called. */
 function unsetClock({ directory }: Cluster) {
   const [clock, isSet] = [join(directory, "clock.cjs"), join(directory, "set")];
   const behind = `require("fs").existsSync(${JSON.stringify(isSet)}) ? 0 : ${Date.now()}`;

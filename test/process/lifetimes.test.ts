@@ -33,8 +33,10 @@ test("lifetimes", async (t) => {
   await cluster.sh(n2, `systole plugin add ${cluster.directory}/shop.ts --yes`);
   await cluster.sh(n2, "systole resource create shop shop --monitor 1s; systole resource move shop n2");
 
+  /** The nodes on which the service runs. */
   const hosts = () => readdirSync(directory);
   const lifetimes = async () => lifetimesIn((await queryCib(createSession(cluster.client(n2), "test"))).cib);
+  /** The standby and maintenance settings in force, such as "standby n3". */
   const overrides = async () => {
     const { leftBehind } = JSON.parse(await cluster.sh(n2, "systole status --json"));
     return leftBehind.filter(({ kind }) => kind !== "move").map(({ kind, node = "cluster" }) => `${kind} ${node}`);

@@ -20,7 +20,7 @@ function runOn(cluster: Cluster, node: ClusterNode, command: string, input = "")
   execFileSync(program, [...enter, ...command.split(" ")], { input });
 }
 
-/** Drops them before IP reassembly, and without an ICMP message. */
+/** Drops incoming packets of more than 1,280 bytes, before IP reassembly and without an ICMP message. */
 function dropLargePackets(cluster: Cluster, node: ClusterNode): void {
   const chain = "chain large { type filter hook prerouting priority -500; meta length > 1280 drop; }";
   runOn(cluster, node, "nft -f -", `table inet mtu { ${chain}\n}\n`);
@@ -61,6 +61,8 @@ test("a node starts without the address of one link, shows the link as down, and
   await eventually(isShownDown, "the link is down");
   runOn(cluster, two, `ip address add ${address}/24 dev link0`);
   await eventually(async () => !(await isShownDown()), "the link is up");
+
+  // Unplug the other link, so that only the late one is left.
   cluster.networks?.cable(two.id, 1, false);
   await largeChangesArrive(cluster);
 });

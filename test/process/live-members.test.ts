@@ -1,5 +1,7 @@
 // A pair changes its addresses, gets a new machine, grows to three nodes and shrinks again, while a client uses its
 // service.
+//
+// The first argument of `run`, `does` and `ip` is the machine's number; `does` also asserts success (machines.ts).
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -24,7 +26,7 @@ const CLIENT = `setInterval(() => {
   }, 50);
   process.stdin.resume().on("end", process.exit);`;
 
-/** Machine 4 replaces machine 2. */
+/** Four empty machines. Machine 4 is the replacement for machine 2, so both are the node n2. */
 function site(t: TestContext) {
   const all = machines(t, 4, (id) => (id === 4 ? "n2" : `n${id}`));
   const { networks, run, folder } = all;
@@ -37,6 +39,7 @@ function site(t: TestContext) {
       runSync([...networks.enter(id), "ip", "address", verb, ...prefix, "dev", `link${link}`]);
     }
   };
+  /** Runs JavaScript in a machine's network, or in the hub between them. Returns its growing list of output lines. */
   const script = (place: number | "hub", code: string): string[] => {
     const [command, ...rest] = networks.enter(place);
     const child = spawn(command, [...rest, process.execPath, "-e", code]);
@@ -88,7 +91,7 @@ async function changeAddresses({ run, does, ip, linksIn, networks, background, f
   const scrape = `fetch("http://10.99.3.1:7406/metrics").then(({ ok }) => process.exit(ok ? 0 : 1))`;
   assert.equal((await attempt([...networks.enter(2), process.execPath, "-e", scrape])).code, 0);
 
-  // It boots with other addresses than its file has.
+  // n2 boots with other addresses than its file has.
   await does(2, "stop");
   ip(2, "del", ...renumbered(2));
   ip(2, "add", ...renumbered(22));

@@ -118,8 +118,8 @@ test("a wrong key and a foreign cluster on the port are distinguished and report
   for (const node of cluster.nodes) cluster.start(node);
 
   const drops = (status: StatusReport) => status.transport.peers.map((peer) => Object.keys(peer.dropped));
-  const both = (status: StatusReport) => String(drops(status)) === "wrong-key,foreign-cluster";
-  const status = await statusWhen(cluster, one, both, "both strangers seen");
+  const hasBothDrops = (status: StatusReport) => String(drops(status)) === "wrong-key,foreign-cluster";
+  const status = await statusWhen(cluster, one, hasBothDrops, "both strangers seen");
   const [keyWords = "", clusterWords = ""] = status.transport.peers.map((peer) => peer.lastDrop ?? "");
   assert.match(keyWords, /n2.*uses another cluster key.*Copy the key file/);
   assert.match(clusterWords, /n3.*belongs to another cluster than "lab"/);

@@ -9,14 +9,14 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 
-/** $1: directory, $2: node, $3: memory contents. On a migration request it saves its memory and exits. */
+/** The virtual machine. $1: directory, $2: node, $3: memory contents. On SIGUSR1 it saves its memory and exits. */
 const MACHINE = `#!/bin/sh
 n=$3
 trap 'echo "$n" > "$1/memory.part"; mv "$1/memory.part" "$1/memory"; exit 0' USR1
 while :; do n=$((n+1)); echo "$2 $$ $n" >> "$1/counted"; sleep 0.05; done
 `;
 
-/** Files in the directory inject faults: `refuse-from`, `refuse-to`, `hang-to`, `hang-from`. */
+/** The agent as a plugin. Files in the directory inject faults: `refuse-from`, `refuse-to`, `hang-to`, `hang-from`. */
 const PLUGIN = `import { AgentError, defineResourceAgent, Type } from "systole/sdk";
 const machine = (directory, node, memory) => [directory + "/machine", directory, node, memory];
 const obey = async ({ fs, params, sleep }, half) => {
@@ -103,7 +103,7 @@ class Lab {
     return lab;
   }
 
-  /** Configures the machine's preferred node. */
+  /** Configures the machine's preferred node. `patience` is the timeout of each half of a migration. */
   async prefer(name: string, patience = "90s"): Promise<void> {
     const operation = (verb: string, timeout: string) =>
       `<op id="vm-${verb}" name="${verb}" interval="0" timeout="${timeout}"/>`;
@@ -145,13 +145,17 @@ class Lab {
     rmSync(join(this.#directory, "memory"), { force: true });
   }
 
+  /** Creates or removes the file that injects the fault `how`. */
   misbehave(how: string, wanted: boolean): void {
     const path = join(this.#directory, how);
     if (wanted) writeFileSync(path, "");
     else rmSync(path);
   }
 
-  /** The sequence of nodes on which it ran, and how often it lost its memory. It must never have run twice at once. */
+  /**
+   * Where the machine has run, in order: "n2" for a fresh start, and "goes on on n2" for a live migration. Asserts that
+   * it has never run twice at once.
+   */
   story(): string {
     const parts: string[] = [];
     const over = new Set<string>();

@@ -1,4 +1,7 @@
 // An exception in every observer of every node: the cluster still fails over, says what is unknown, and recovers.
+//
+// Observers are the parts of a node that only report, such as metrics. The nodes run planted-node.ts, in which every
+// observer throws while the file `planted` exists.
 
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,9 +12,10 @@ import { build } from "esbuild";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
 
+/** Where the observers throw on n1, n2 and n3. */
 const PLACES = ["listener", "timer", "promise"];
 
-/** It takes threads and plugins from the build. */
+/** Bundles planted-node.ts. The bundle takes its threads and plugins from the real build. */
 async function buildPlantedNode(outfile: string): Promise<void> {
   const url = JSON.stringify(pathToFileURL(PROGRAM));
   await build({

@@ -1,4 +1,6 @@
 // Tests real nodes of 0.1.0 and 0.2.0: a node of this release waits beside them, and takes over what they have stored.
+//
+// The commit 7e4af94 is release 0.1.0, and 83d274e is 0.2.0.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -10,6 +12,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
+/** An agent that asks for the permission `legacyTls`, which 0.1.0 does not know. */
 const LEGACY_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "newer",
@@ -31,7 +34,7 @@ async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Pr
   return err;
 }
 
-/** Resolves when the node has had no view for at least this many datagrams of its only peer. */
+/** Waits until the node has dropped this many datagrams of its too old peer, and has no view. Checks its advice. */
 async function waits(cluster: Cluster, node: ClusterNode, datagrams: number): Promise<void> {
   const report = await eventually(async () => {
     const status = await cluster.watch
@@ -63,7 +66,7 @@ test("a node that skips a release waits, keeps its services, and can go back", {
   const [since, before] = [cluster.watch.events.length, await oldView()];
 
   cluster.start(fresh);
-  // On two links, these take longer than the detection timeout.
+  // On two links, 40 datagrams take longer than the detection timeout.
   await waits(cluster, fresh, 40);
   assert.match((await cluster.systole(fresh, "status")).out, /through\s+0\.3\.0/);
   assert.match(cluster.log(fresh, 100), /"node-too-old"/);

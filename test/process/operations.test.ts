@@ -72,8 +72,8 @@ async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly st
 }
 
 /**
- * A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed
- * again.
+ * Waits for the probes that follow a cleanup. The cleanup returns once the history is cleared, and the cluster does not
+ * know where a service runs until it has probed again.
  */
 async function waitForProbes(cluster: Cluster, node: ClusterNode, ...resources: readonly string[]): Promise<void> {
   await mustRun(cluster, node, "resource", "start", ...resources, "--wait");
@@ -209,7 +209,7 @@ async function mistakes({ cluster, one }: Trio): Promise<void> {
     cluster.watch.events.slice(mistake).filter((event) => event.kind === "fence"),
     [],
   );
-  // The command that moves it waits for the fence, however long that takes.
+  // The stop of `own` will fail. The command that moves it waits for the fence, however long that takes.
   const power = { pcmk_delay_base: "2s" };
   await cluster.give(one, configuration(cluster, { power, resources: dummy("app") + own(marks(cluster)) }));
   await mustRun(cluster, one, "resource", "cleanup");
@@ -241,9 +241,9 @@ async function failingDevices({ cluster, one, two, three }: Trio): Promise<void>
   const device = (of: Cluster, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: Cluster, mode: string): string =>
+  const configurationOf = (of: Cluster, mode: string): string =>
     configuration(of, { fencing: device(of, mode), constraints: prefer, options: { "stonith-timeout": "1500ms" } });
-  await cluster.give(one, give(cluster, "fail"));
+  await cluster.give(one, configurationOf(cluster, "fail"));
   cluster.start(three);
   await cluster.together(one, two, three);
   await cluster.runs(one, "app", (where) => where === "n3");
@@ -252,7 +252,7 @@ async function failingDevices({ cluster, one, two, three }: Trio): Promise<void>
   await cluster.together(one, two);
   for (const [mode, cause] of FAILING) {
     const before = cluster.watch.events.length;
-    await cluster.give(one, give(cluster, mode));
+    await cluster.give(one, configurationOf(cluster, mode));
     // An attempt with the previous device configuration may still finish first.
     const ended = (event: ClusterEvent): boolean => event.code === "fence-failed" && event.text.includes(cause);
     await cluster.event(`fencing fails: ${mode}`, before, ended);
@@ -270,7 +270,7 @@ async function failingDevices({ cluster, one, two, three }: Trio): Promise<void>
       [],
     );
   }
-  await cluster.give(one, give(cluster, "fail"));
+  await cluster.give(one, configurationOf(cluster, "fail"));
   assert.match(await mustRun(cluster, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, as confirmed by/);
   await cluster.runs(one, "app", (where) => where !== "n3");
 }
@@ -294,12 +294,12 @@ async function thirdPartyAgent({ cluster, one, two, three }: Trio): Promise<void
   const settings = parameters("plugs", { pcmk_host_map: "n1:11;n2:12;n3:13" });
   const fencing = `<primitive id="plugs" class="stonith" type="fence_file">${settings}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: Cluster): string => {
+  const configurationOf = (of: Cluster): string => {
     mkdirSync(join(of.directory, "sbin"));
     writeFileSync(join(of.directory, "sbin", "fence_file"), FENCE_AGENT, { mode: 0o755 });
     return configuration(of, { fencing, constraints: prefer });
   };
-  await cluster.give(one, give(cluster));
+  await cluster.give(one, configurationOf(cluster));
   await cluster.runs(one, "app", (where) => where === "n3");
   await cluster.powerOff(three);
   await cluster.together(one, two);

@@ -1,5 +1,7 @@
 // Tests partitions between real nodes in network namespaces with two links. Losing one link is harmless. A node that
 // loses both is fenced before its resources start elsewhere. A one-way loss counts as a loss.
+//
+// `networks.cable(node, link, false)` unplugs a link, and `true` plugs it in again.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +32,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{ cluster
   return { cluster, victim };
 }
 
-/** Asserts that `victim` is fenced before `app` starts on another node, and that `victim` rejoins. */
+/** Asserts that `victim` is fenced before `app` starts on another node, and that the others form a view. */
 async function fencedFirst(cluster: Cluster, victim: ClusterNode, since: number): Promise<void> {
   const others = cluster.nodes.filter((node) => node.id !== victim.id);
   const fenced = await cluster.event(`${victim.name} fenced`, since, (event) => event.code === "fenced");

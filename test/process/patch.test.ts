@@ -1,4 +1,7 @@
 // `systole patch` on real nodes, without a reboot: its refusals, and what follows a failure or a killed command.
+//
+// The patch record is a cluster property that says which node has the turn, and which nodes wait. `marker` is a file
+// that exists only if a patch command has run.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -73,6 +76,7 @@ test("systole patch", async (t) => {
     assert.doesNotMatch(JSON.stringify(await queryCib(session)), /my-secret/);
     await cluster.event("the alert", since, { code: "failover-at-risk" });
 
+    // Replacing the configuration must not clear the halt.
     await cluster.give(n1, configuration(cluster, { constraints })).catch(() => {});
     assert.equal(await patch(n3, "--status"), "patch-halted");
     assert.equal(await patch(n3, "--abort"), "aborted");

@@ -46,7 +46,8 @@ async function runsEverywhere(cluster: Cluster, summary: string): Promise<void> 
   }
 }
 
-async function began(t: Parameters<typeof Cluster.create>[0], nodes: number) {
+/** Starts a cluster, and writes the versions of the plugin. `run` runs `systole plugin`, and asserts its exit code. */
+async function begin(t: Parameters<typeof Cluster.create>[0], nodes: number) {
   const cluster = await Cluster.create(t, { nodes });
   for (const node of cluster.nodes) cluster.start(node);
   await cluster.together(...cluster.nodes);
@@ -69,7 +70,7 @@ async function began(t: Parameters<typeof Cluster.create>[0], nodes: number) {
 }
 
 /** Adds the plugin on one node, and the resource. Returns the node that runs it. */
-async function litLamp({ cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<ClusterNode> {
+async function startLamp({ cluster, one, run }: Awaited<ReturnType<typeof begin>>): Promise<ClusterNode> {
   await run(0, one, "add", "./first.ts", "--yes");
   const element = parseXml(
     `<primitive id="light" class="ocf" provider="systole" type="lamp"><instance_attributes id="light-p"><nvpair id="light-p-d" name="directory" value="${cluster.directory}/marks"/></instance_attributes><operations><op id="light-monitor" name="monitor" interval="300ms" timeout="10s"/></operations></primitive>`,
@@ -80,7 +81,7 @@ async function litLamp({ cluster, one, run }: Awaited<ReturnType<typeof began>>)
 }
 
 /** A resource that was configured before its plugin was added starts automatically. */
-async function latePlugin({ cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<void> {
+async function latePlugin({ cluster, one, run }: Awaited<ReturnType<typeof begin>>): Promise<void> {
   const made = await cluster.systole(undefined, "new", "resource-agent", "blinker");
   assert.equal(made.code, 0, made.err);
   const file = join(cluster.directory, "marks/blinker");
@@ -99,11 +100,11 @@ async function latePlugin({ cluster, one, run }: Awaited<ReturnType<typeof began
 }
 
 test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
-  const begun = await began(t, 2);
+  const begun = await begin(t, 2);
   const { cluster, run } = begun;
   await t.test("a resource waits for its plugin", () => latePlugin(begun));
 
-  const home = await litLamp(begun);
+  const home = await startLamp(begun);
   await runsEverywhere(cluster, "first");
   for (const node of cluster.nodes)
     assert.match((await run(0, node, "verify")).out, /ok {2}process {3}runs here as agreed/);
@@ -171,9 +172,9 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
 });
 
 test("under systole dev a file change is live at once, an error changes nothing, and the resource keeps running", async (t) => {
-  const begun = await began(t, 1);
+  const begun = await begin(t, 1);
   const { cluster, one } = begun;
-  await litLamp(begun);
+  await startLamp(begun);
   const since = cluster.watch.events.length;
   const dev = spawn(process.execPath, [PROGRAM, "dev", "./first.ts", "--yes", "--socket", one.socketPath], {
     cwd: cluster.directory,

@@ -41,12 +41,15 @@ test("standbys report a missing program, and its repair", async (t) => {
   );
 
   const client = cluster.client(one);
+  /** Runs the checks. Returns the state of `app` on n1, n2 and n3, and the nodes that are reported as not ready. */
   const checked = async () => {
     const { readiness } = await checkup(client);
     const unready = readiness?.faults.filter(({ code }) => code === "preflight").map(({ node }) => node);
     const { element: cib } = await client.call("cib-query", {});
     return { states: ["n1", "n2", "n3"].map((node) => preflightOf(cib, "app", node, momentNow()).state), unready, cib };
   };
+
+  // n3 may not run `app`, so its state stays unknown.
   const first = await checked();
   assert.deepEqual(first.states, ["ready", "ready", "unknown"]);
   const since = cluster.watch.events.length;
@@ -65,7 +68,7 @@ test("standbys report a missing program, and its repair", async (t) => {
   );
 });
 
-/** All nodes see the root file system. Only n1 has data in memory. */
+/** An agent with data on the root file system, which all test nodes share. On n1 it also has a path in /dev/shm. */
 const SHOP = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "shop", summary: "Has data", parameters: Type.Object({}),

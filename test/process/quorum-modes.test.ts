@@ -14,12 +14,15 @@ import { Cluster, type ClusterNode, configuration, PROGRAM, pairs } from "../lab
 
 const MODES = quorumModeSchema.enum;
 
-/** Five is a prime, so the four strides pass through each ordered pair of modes once. */
+/**
+ * A sequence of modes with every change from one mode to another. There are five modes, and five is a prime, so the
+ * strides 1 to 4 pass through each ordered pair once.
+ */
 const WALK = [1, 2, 3, 4].flatMap((stride) =>
   MODES.flatMap((_, at) => MODES[((at + 1) * stride) % MODES.length] ?? []),
 );
 
-/** Returns its token, and the flags that name it. */
+/** Starts `systole arbiter`. Returns its process, its token, and the flags that name it. */
 async function startArbiter(t: TestContext, directory: string) {
   const listen = `127.0.0.1:${await freePort()}`;
   const child = spawn(process.execPath, [PROGRAM, "arbiter", "--listen", listen, "--dir", directory]);
@@ -51,6 +54,9 @@ test("a pair changes between all modes without an interruption, and fails over a
   const cluster = await Cluster.create(t, { nodes: 2, losesNodes: true });
   const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
   const run = (...words: string[]) => cluster.systole(n2, ...words);
+  /**
+   * Runs `systole cluster quorum`. Returns the mode, and whether the cluster fails over if n1 is lost, and if n2 is.
+   */
   const change = async (...words: string[]) => {
     const { code, out } = await run("cluster", "quorum", ...words, "--json");
     assert.equal(code, 0, out);

@@ -9,6 +9,10 @@ import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 
+/**
+ * Starts three nodes with a dummy fence device. It reads a node's power from a file in `marks`, and fails if that file
+ * is garbled.
+ */
 async function fencedCluster(t: TestContext) {
   const cluster = await Cluster.create(t);
   const [first] = cluster.nodes;
@@ -29,6 +33,7 @@ async function fencedCluster(t: TestContext) {
 
 test("every node shows the assessment, and follows its changes", async (t) => {
   const { cluster, first, marks } = await fencedCluster(t);
+  /** Waits until each node shows `expected`: the verdict for the loss of each node, then the codes of the problems. */
   const shown = async (expected: string, nodes: readonly ClusterNode[] = cluster.nodes): Promise<void> => {
     for (const node of nodes) {
       const shows = async () => {

@@ -13,6 +13,7 @@ import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 
 const pathOf = (number: number) => propertyPath("writes", `write-${number}`);
 
+/** A client that keeps adding properties through this node, and records which writes were acknowledged. */
 function writeThrough(cluster: Cluster, node: ClusterNode): Client {
   const write = async (number: number) => {
     const id = `write-${number}`;
@@ -42,6 +43,7 @@ test("no change is lost that a restored or recovered cluster has acknowledged", 
   const cluster = await Cluster.create(t, { losesNodes: true });
   const [n1, n2, n3] = cluster.nodes;
   assert.ok(n1 && n2 && n3);
+  /** Waits until n1 has these voters, each written as ID:VOTES. */
   const hasVoters = (voters: string) =>
     cluster.until(`the voters ${voters}`, (reports) =>
       reports.find(({ node, report }) => node.id === n1.id && votersText(report.cib) === voters),

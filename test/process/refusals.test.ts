@@ -1,4 +1,6 @@
 // Tests startup errors of a node: each is one line with cause and remedy, and has its own exit code.
+//
+// The exit codes are 74 for a disk error, 77 for a permission, and 78 for the configuration.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -26,7 +28,7 @@ const good = {
   stateDirectory: state,
 };
 
-/** Starts a node that is expected to fail. `mount` prepares the state directory in a private mount namespace. */
+/** Starts a node that is expected to fail. With `mount`, its state directory is a tmpfs with these options. */
 async function refusal(changes: object, mount?: string): Promise<{ readonly code: unknown; readonly line: string }> {
   const file = join(directory, "node.json");
   writeFileSync(file, JSON.stringify({ ...good, ...changes }));

@@ -9,7 +9,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
-/** Each node lists its operations in a file, with the `limit` that they got. */
+/** An agent that logs each node's operations to a file, with the `limit` that they got: "start1" is a start with 1. */
 const agent = (reloadable: string) => `import { defineResourceAgent, Type } from "systole/sdk";
 const become = (verb, role) => async ({ fs, node, params, promotionScore, state }) => {
   const file = params.directory + "/" + node + ".calls";

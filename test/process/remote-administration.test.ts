@@ -16,7 +16,7 @@ import type { Scope } from "../scope.ts";
 
 const ADDRESS = "127.30.0.21";
 
-/** It lies beside the members, so that their fence device reaches it. */
+/** The machine of r1. Its directory lies beside those of the members, so that their fence device reaches it. */
 function remoteMachine(scope: Scope, cluster: Cluster): Machine {
   const directory = join(cluster.directory, "r1");
   mkdirSync(directory, { mode: 0o700 });

@@ -10,7 +10,7 @@ import { parseXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration } from "../lab/cluster.ts";
 
-/** Records its view in each monitor, and the notifications. */
+/** An agent that writes what it sees of the cluster to the file NODE, and each notification to NODE-TYPE-OPERATION. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "pair", summary: "Sees the others", parameters: Type.Object({ directory: Type.String() }),

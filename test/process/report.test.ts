@@ -24,7 +24,7 @@ const SECRETS = {
   transport: "Quokka-user-12",
 } as const;
 
-/** Logs its secrets, and its parameter has an innocuous name. */
+/** An agent that logs its secrets. The names of its secret parameters do not suggest a secret. */
 const AGENT = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "lamp",
@@ -73,6 +73,7 @@ function unpacked(file: string): ReadonlyMap<string, string> {
   );
 }
 
+/** Asserts that no file has a secret or the cluster key, plain or encoded. */
 function searchForSecrets(files: ReadonlyMap<string, string>, key: string): void {
   const forms = Object.values(SECRETS).flatMap((secret) => [
     secret,

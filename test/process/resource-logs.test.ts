@@ -18,7 +18,7 @@ const primitive = (id: string, agent: string, parameters: Record<string, string>
   return `<primitive id="${id}" class="ocf" provider="${provider}" type="${type}"><instance_attributes id="${id}-i">${pairs(id, parameters)}</instance_attributes><operations>${operations}</operations></primitive>`;
 };
 
-/** Crashes once when the file appears. */
+/** A service that crashes once when the file $1 appears. */
 const SERVICE = `#!/bin/sh
 echo "serving on $SYSTOLE_NODE with $DB_PASSWORD and $(ulimit -n) files"
 until rm "$1" 2>/dev/null; do sleep 0.1; done
@@ -73,6 +73,9 @@ test("a crash is explained, and output is read and followed across nodes by admi
 
   const [reader, administrator] = [await connectApi(n3.socketPath), await connectApi(n3.socketPath)];
   t.after(() => [reader, administrator].map((one) => one.close()));
+
+  // Both connections become read-only. `keepOutput` keeps the output of services only for an administrator, so it has
+  // no effect on a connection that is read-only already.
   await reader.call("look-only", {});
   await reader.call("look-only", { keepOutput: true });
   await administrator.call("look-only", { keepOutput: true });
@@ -96,7 +99,7 @@ test("a crash is explained, and output is read and followed across nodes by admi
   await follower;
 });
 
-/** Waits for a readiness that never comes, and knows nothing of exits. */
+/** An agent that never sees its service running, and does not notice its exit. */
 const PLUGIN = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "naive",
@@ -150,7 +153,10 @@ test("a start that times out names its cause, without any code in the agent", as
   assert.match(out, /"no-output"/);
 });
 
-/** Has no daemon, as behind an API. Its monitors overlap, and its start fails on request. */
+/**
+ * An agent without a daemon, as for a service behind an API. Its monitors overlap, and its start fails on request. The
+ * member `usr` is a deliberate typo.
+ */
 const TALKER = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "talker",

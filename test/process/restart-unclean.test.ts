@@ -56,6 +56,8 @@ test("while its fence fails, a cluster stop is refused and a node stop warns", a
   const cluster = await Cluster.create(t, { losesNodes: true });
   const [first, third] = [cluster.node("n1"), cluster.node("n3")];
   await cluster.startAll();
+
+  // With a foreign boot id, the fence device reads the power as unknown, so every fence fails.
   await cluster.give(first, configuration(cluster, { resources: dummy("app"), power: { bootId: "another" } }));
   await cluster.runs(first, "app");
 

@@ -9,7 +9,7 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
-/** Prefix of the counter attributes. They are written sequentially, so there may be no gap below the last one. */
+/** The prefix of the numbered cluster properties. Each change of the test adds one. */
 const COUNTER = "counter-";
 
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
@@ -111,6 +111,7 @@ async function catchUp(cluster: Cluster, nodes: Nodes): Promise<void> {
       expected.push(number);
     }
   };
+  /** Starts n3, and asserts that it has the same changes and history as the others. */
   const backWith = async (what: string): Promise<void> => {
     cluster.start(three);
     await cluster.together(one, two, three);

@@ -35,6 +35,7 @@ async function follow(cluster: Cluster, node: ClusterNode, command: "backup" | "
   return JSON.parse(out);
 }
 
+/** Switches the nodes off, and erases their machines. */
 async function lose(cluster: Cluster, ...nodes: readonly ClusterNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => cluster.powerOff(node)));
   for (const node of nodes) {

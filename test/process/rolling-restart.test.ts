@@ -9,7 +9,10 @@ import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
-/** A file `NODE-behind` degrades the instance from its next start on, and `NODE-broken` fails that start. */
+/**
+ * A promotable agent that prefers n1, then n2. A file `NODE-behind` degrades the instance from its next start on,
+ * `NODE-broken` fails that start, and `NODE-vetoes` makes it veto a switchover.
+ */
 const REPLICATED = `import { defineResourceAgent, Type } from "systole/sdk";
 const has = async ({ fs, node, params }, mark) => (await fs.readText(params.directory + "/" + node + "-" + mark)) !== undefined;
 const become = async ({ node, promotionScore, state }, role) => {
@@ -56,13 +59,14 @@ test("a clone restarts one instance at a time", async (t) => {
     /"code":"([^"]+)"/.exec(await run(`${line} --json`, 1))?.[1] ?? "";
 
   const directory = join(cluster.directory, "marks");
+  /** Creates one of the agent's fault files, and returns a function that removes it. */
   const mark = (name: string): (() => void) => {
     writeFileSync(join(directory, name), "");
     return () => rmSync(join(directory, name));
   };
 
   let seen = 0;
-  /** The operations since the last call. */
+  /** Asserts the operations of `db` since the last call. */
   const expectOperations = async (expected: string): Promise<void> => {
     const all = (): string[] =>
       cluster.watch.events.flatMap(({ code, node, resource }) => {
@@ -79,6 +83,8 @@ test("a clone restarts one instance at a time", async (t) => {
   await run("property set stonith-enabled false");
   await run("plugin add ./replicated.ts --yes");
   await run(`resource create db replicated --promotable --monitor 500ms --param directory=${directory}`);
+
+  // Skip the three starts and the promotion.
   seen = 4;
 
   await t.test("--node restarts only that instance, and a primary only after its veto", async () => {

@@ -1,5 +1,8 @@
 // Tests that the node list and key in the replicated log survive absent nodes, full restarts, and a crash during a
 // change.
+//
+// `threeOfFour` starts n1 to n3 with the service `app`, and prepares a machine for n4. `namesIn` lists the nodes in a
+// node's configuration file.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -23,7 +23,7 @@ import { PackedProgram } from "../../runtime/launcher/packed-program.ts";
 import { startSampleNode } from "../../runtime/launcher/sample-node.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-/** A copy, whose caches are for the Node.js that runs the tests, and may be damaged. */
+/** A copy of the build. Its code caches are made for the Node.js that runs the tests, and a test may damage them. */
 const DIST = mkdtempSync(join(tmpdir(), "systole-startup-"));
 const SOCKET = join(DIST, "node.sock");
 const sampleNode = await startSampleNode(SOCKET);
@@ -38,6 +38,9 @@ for (const file of readdirSync(join(ROOT, "dist")))
     copyFileSync(join(ROOT, "dist", file), join(DIST, file));
 
 const SEEN = join(DIST, "seen.json");
+/**
+ * A preloaded script that writes to SEEN how much code the program has compiled, and which built-in modules it loaded.
+ */
 const SPY = join(DIST, "spy.cjs");
 writeFileSync(
   SPY,
@@ -74,7 +77,10 @@ async function node(socket: string, ...words: readonly string[]): Promise<{ code
   return { code, errors };
 }
 
-/** The sample node does not know what Pacemaker's tools ask. */
+/**
+ * Runs a program under SPY. Pacemaker's tools get no node, because the sample node cannot answer them: they exit with
+ * 102.
+ */
 async function start(program: string, ...words: readonly string[]): Promise<Start> {
   const socket = program === "systole" ? SOCKET : join(DIST, "none");
   rmSync(SEEN, { force: true });

@@ -1,4 +1,7 @@
 // Tests storage fencing and unfencing without power control. The agent is the script `fence_keys` beside this file.
+//
+// The agent keeps a key, which is a file, for each node that may use the storage. `keys()` lists those nodes, and
+// `switched()` is the agent's log.
 
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";

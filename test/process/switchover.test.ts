@@ -9,7 +9,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
-/** Prefers n2, then n3. Vetoes while there is a file `lag`. */
+/** A promotable agent that prefers n2, then n3. It vetoes a switchover while there is a file `lag`. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "pair", summary: "Vetoes", parameters: Type.Object({ directory: Type.String() }),

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
-/** Reconnects only on the next send, which suffices while no node leaves. */
+/** The full-trust transport. It reconnects only on the next send, which suffices while no node leaves. */
 const DIRECT = `import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
@@ -37,6 +37,7 @@ export default defineTransport({
 });
 `;
 
+/** Shows that the transport works: configures a resource through this node, and waits until all nodes see it run. */
 async function carries(cluster: Cluster, node: ClusterNode, resource: string): Promise<void> {
   await cluster.give(node, configuration(cluster, { resources: dummy(resource, "10s") }));
   for (const one of cluster.nodes) await cluster.runs(one, resource);

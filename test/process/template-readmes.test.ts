@@ -80,6 +80,7 @@ test("the promotable agent keeps a write through switchovers and a crash", {
   const ports = [first, first + 1, first + 2];
   const query = (port: number | undefined, command: string) =>
     shell(project, `REDISCLI_AUTH=change-me redis-cli -p ${port} ${command} || true`);
+  /** Waits until this many replicas follow a primary, and returns the primary's port. */
   const replicated = (replicas = 2) =>
     eventually(async () => {
       const infos = await Promise.all(ports.map((port) => query(port, "INFO replication")));

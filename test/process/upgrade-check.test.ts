@@ -36,7 +36,7 @@ case $1 in
 esac
 `;
 
-/** Checks again while the cluster is working, as the command advises. */
+/** Runs `systole upgrade check`. Repeats it while the cluster is working, as the command advises. */
 function check(cluster: Cluster, node: ClusterNode, file = node.configPath): Promise<UpgradeReport> {
   return eventually(async () => {
     const { code, out, err } = await cluster.systole(node, "upgrade", "check", "--json", "--config", file);
@@ -55,7 +55,10 @@ function writeConfig(node: ClusterNode, changes: object, file = `${node.configPa
   return file;
 }
 
-/** The lab stands in for systemd, and has its own path for the node's file. */
+/**
+ * Runs the manual's steps for one node. The test starts the node instead of systemd, and has its own path for the
+ * node's file.
+ */
 async function followPage(cluster: Cluster, node: ClusterNode, whileDown = async () => {}): Promise<void> {
   const blocks = readPage("docs/operate/upgrade.md").blocks.filter(
     ({ note }) => note?.value === "upgrade, on one node",

@@ -1,4 +1,6 @@
 // Nodes of the previous release and of this one read each other's surveys and availability marks.
+//
+// A survey lists a resource's files, so that nodes can be compared. A mark is an entry of the availability record.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -31,7 +33,7 @@ async function ask<Result>(program: string, node: ClusterNode, command: string):
   return JSON.parse(outputOf(result, command));
 }
 
-/** As its file has them. The last line may be incomplete. */
+/** The marks in the node's file, without the last line, which may be incomplete. */
 function marksOf(node: ClusterNode): Set<object> {
   const lines = readFileSync(join(node.directory, "state/availability.jsonl"), "utf8").split("\n").slice(0, -1);
   return new Set(lines.filter((line) => line !== "").map((line) => JSON.parse(line)));

@@ -117,7 +117,7 @@ async function restartWithServices(cluster: Cluster): Promise<void> {
   assert.deepEqual(about, []);
   assert.ok(!cluster.watch.events.slice(since).some(({ code }) => /fence/.test(code)));
 
-  // It does not come back.
+  // This time n2 does not come back, and the operator fences it.
   assert.equal((await cluster.systole(two, "stop", "--keep-services")).code, 0);
   const fenced = await cluster.systole(one, "fence", "n2", "--yes");
   assert.equal(fenced.code, 0, fenced.err);

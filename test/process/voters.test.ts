@@ -13,10 +13,12 @@ test("the committed votes follow the files as nodes join and leave, one vote per
   assert.ok(one && two && three && four && five);
   const links = (node: ClusterNode): unknown =>
     ["127.30.0.", "127.40.0."].map((network) => ({ address: `${network}${node.id}`, port: cluster.port }));
+  /** Writes the configuration file of `node` with this list of nodes. */
   const knows = (node: ClusterNode, ...nodes: readonly ClusterNode[]): void =>
     cluster.configure(node, { nodes: nodes.map((other) => ({ id: other.id, name: other.name, links: links(other) })) });
   const read = async (): Promise<string | undefined> =>
     votersText((await cluster.client(one).call("cib-query", {})).element);
+  /** Waits until these voters are committed, each written as ID:VOTES. */
   const votes = (wanted: string) =>
     eventually(async () => (await read()) === wanted, `the votes ${wanted}`, { state: read });
   const restart = async (node: ClusterNode, ...members: readonly ClusterNode[]): Promise<void> => {

@@ -8,8 +8,8 @@ import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
 /**
- * Prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it failed once it is
- * promoted.
+ * A promotable agent that prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it
+ * failed once it is promoted.
  */
 const FRAIL = `import { defineResourceAgent, Type } from "systole/sdk";
 const isBroken = async ({ fs, node, params }, verb) => (await fs.readText(params.directory + "/" + verb + "-" + node)) !== undefined;

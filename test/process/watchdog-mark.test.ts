@@ -1,5 +1,7 @@
 // A node does not start on a machine that its watchdog is about to reset, and starts on the same machine after the
 // reset.
+//
+// The mark is the file in which a node records that it has armed the watchdog. The watchdog device is a FIFO.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// A node disarms its watchdog only when it has left, and nodes that stop together have nobody to acknowledge that.
+// Tests that `systole cluster stop` disarms every watchdog. A node disarms its watchdog only when it has left the
+// cluster, and nodes that stop together have nobody to acknowledge that.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

@@ -37,6 +37,7 @@ test("a resource that cannot run needs force, unless the client predates it", as
   assert.equal((await client.call("cib-change", { change: deletion })).outcome, "done");
   assert.deepEqual(await client.call("cib-change", { change }), done, "a repeated id gets its first outcome");
 
+  // Act as a client of an earlier release, which sends no `force` member. The first line is the node's greeting.
   const socket = connect(one.socketPath);
   t.after(() => socket.destroy());
   const lines = createInterface({ input: socket });

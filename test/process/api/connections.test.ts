@@ -1,5 +1,7 @@
 // Agents, operators, booth and read-only users on the control socket of a real node: none can take the connections of
 // another.
+//
+// booth is the daemon that grants tickets. `script` (callers.ts) is the program that opens the connections.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -31,7 +33,10 @@ async function begin(t: TestContext, options: ClusterOptions = {}) {
     return cluster.give(node, configuration(cluster, { resources, constraints, fencing: "", options }));
   };
 
-  /** One process gets only a part of a pool, so it takes two to fill it. */
+  /**
+   * Starts a process for each command prefix, which connects until it is refused. One process gets only a part of a
+   * pool of connections, so it takes two to fill the pool. Returns a function that ends the processes.
+   */
   async function flood(...prefixes: (readonly string[])[]): Promise<() => void> {
     const stops: (() => void)[] = [];
     for (const prefix of prefixes) {
@@ -51,7 +56,7 @@ test("agents and operators cannot lock each other out", { skip: process.platform
   const { cluster, node, script, give, flood } = await begin(t);
   let resources = "";
 
-  /** Runs the script below the node, and resolves to its line. */
+  /** Runs the script as a resource, so that the node takes it for an agent. Resolves to its first line of output. */
   async function startedByNode(id: string, words: string): Promise<string> {
     const logFile = join(cluster.directory, id);
     const parameters = pairs(id, { program: process.execPath, arguments: `${script} ${words}`, logFile });

@@ -1,4 +1,5 @@
-// The jobs of observers: inline for a small cluster, and in one restartable thread for a large one.
+// Tests where the jobs of observers (the parts of a node that only report, such as metrics) run: inline for a small
+// cluster, and in one restartable thread for a large one.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -13,7 +13,7 @@ import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */
 const MAIN_SILENCE_MS = 15_000;
-/** For each method that a reader may call. */
+/** The number of requests for each method that a reader may call. */
 const REQUESTS = 60;
 const METHODS = Object.keys(API).filter(isMethod);
 const REFUSALS = ["not-found", "request-too-large"];
@@ -47,6 +47,8 @@ test("a node survives every method with extreme input from a reader, and stays a
 
   const reader = await connectApi(node.socketPath);
   t.after(() => reader.close());
+
+  // Make this connection read-only.
   await reader.call("look-only", {});
   for (const method of METHODS.filter((one) => one !== "act-as")) {
     const isAllowed = API[method].access.role === "readOnly";

@@ -1,5 +1,7 @@
 // Tests that a secret printed by an agent reaches no log, event, exit reason or report, even after it was changed or
 // the node restarted.
+//
+// Every secret contains "kiwi". The call `look-only` makes a connection read-only.
 
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +10,10 @@ import { test } from "node:test";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { Cluster, configuration, pairs } from "../../lab/cluster.ts";
 
-/** Prints its current and previous token, and a secret that only its metadata declares. */
+/**
+ * An OCF script whose start fails, and prints all secrets that it has ever been given. Only its metadata declares that
+ * `pin` is a secret.
+ */
 const AGENT = `#!/bin/sh
 case $1 in
   meta-data) echo '<resource-agent name="talker"><version>1.0</version><parameters>

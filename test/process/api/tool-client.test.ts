@@ -1,4 +1,6 @@
 // Tests the tools that agents call: both clients pass the request on intact and return the node's response.
+//
+// A fake node records each request in `questions`, and responds with `answer`. Arguments and output travel as hex.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -14,6 +16,7 @@ import { onTerminal } from "../terminal.ts";
 const directory = mkdtempSync(join(tmpdir(), "systole-tools-"));
 const path = join(directory, "control.sock");
 const CLIENT = join(import.meta.dirname, "../../../runtime/api/tool-client");
+/** Stands in for the full program, to which a client falls back. It prints its arguments, and exits with 9. */
 const PROGRAM = join(directory, "program.mjs");
 writeFileSync(PROGRAM, 'process.stdout.write(process.argv.slice(2).join(" ")); process.exitCode = 9;');
 const questions: unknown[] = [];

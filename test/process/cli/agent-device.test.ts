@@ -10,7 +10,7 @@ import { systole } from "../../unit/cli/fake-node.ts";
 const root = mkdtempSync(join(tmpdir(), "systole-cli-device-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** Its power comes back after one reading of "off". */
+/** A fence device that reads "off" once, and "on" from then on. */
 const FLICKERING = join(root, "flickering.ts");
 writeFileSync(
   FLICKERING,
@@ -29,6 +29,7 @@ async function run(plugin: string, words: readonly string[], options: Parameters
   return await systole(["agent", "run", verb, plugin, "--state", join(root, "state"), ...rest], options);
 }
 
+/** The bundled device `dummy` with a new directory. In the mode "lie", it claims to switch but does not. */
 function dummy(mode = "ok") {
   const directory = mkdtempSync(join(root, "power-"));
   return {
@@ -46,6 +47,8 @@ test("a machine is switched off and on, and each switch is read back", async () 
   assert.equal(off.code, 0, off.out);
   assert.match(off.out, /\nsetPower\n.* fs\.writeText\(.*\n {2}done\npower\n.* fs\.readText\(/);
   assert.deepEqual(device.switched(), ["web.power off"]);
+
+  // Exit code 2 means that the power is off.
   assert.equal((await device.run("power --target web")).code, 2);
 
   const on = JSON.parse((await device.run("on --target web --json")).out);

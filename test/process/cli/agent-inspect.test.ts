@@ -34,6 +34,7 @@ export default defineResourceAgent({
 });
 `,
 );
+/** The line of the breakpoint in slow.ts. */
 const LINE = 8;
 
 /** A process in a call gets a liveness check after 2 s, and is killed 1 s later. */

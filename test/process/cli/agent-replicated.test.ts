@@ -27,6 +27,7 @@ export default defineResourceAgent({
 });`,
 );
 
+/** Returns the exit code, a space, and all output. */
 async function run(verb: string, ...words: string[]): Promise<string> {
   const { code, out, err } = await systole(["agent", "run", verb, file, "--state", join(directory, "state"), ...words]);
   return `${code} ${out}${err}`;

@@ -1,4 +1,7 @@
 // Tests the output and exit codes of `systole agent run` across successive commands.
+//
+// The command exits with OCF codes: 0 success, 1 failure, 4 denied, 6 not configured, 7 stopped and 8 promoted. The
+// agent runs `sleep`, except with `time=300`.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -78,7 +81,7 @@ describe("an agent without a cluster", {
   test("repeated monitor results are counted", async () => {
     const [code, output] = await run(`start ${on("n3")} --params time=300 word=x --timeout 8s`);
     assert.equal(code, 1, output);
-    // It reports a successful start without having started.
+    // With time=300, the agent reports a successful start without having started.
     assert.match(
       output,
       /start\n[\s\S]*?\n {2}done\nmonitor\n[\s\S]*?\n {2}stopped\n {2}\(\d+ more calls? with the same result\)\n/,

@@ -1,4 +1,7 @@
 // Tests TypeScript configuration files: export, plan, apply and error messages.
+//
+// The commands run against a fake node. `config plan` exits with 2 if the file differs from the cluster, and with 65 if
+// the file is invalid.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -166,6 +169,8 @@ test("rules, alerts and awkward strings made by commands are exported in typed f
 
 test("a stopped cluster stays stopped", async () => {
   write(exported);
+
+  // The edits of `systole cluster stop`, without an automatic start.
   const stopped = holdEdits(node.cib, false);
   assert.ok("edits" in stopped);
   const held = applyEdits(node.cib, stopped.edits);
@@ -250,6 +255,7 @@ describe("secrets", () => {
 });
 
 describe("an invalid file is refused with the position and a suggestion", () => {
+  /** What is wrong, a text of the exported file, its replacement, and the expected message. */
   const wrong: readonly (readonly [string, string, string, RegExp])[] = [
     [
       "a parameter",

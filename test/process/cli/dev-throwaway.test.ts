@@ -29,7 +29,7 @@ const EMPTY_MACHINE = `ip link set lo up; mount -t tmpfs dev /run; mkdir /run/up
 mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work dev /etc; rm -rf /etc/systole`;
 const STOPPED_NODE = "mkdir /etc/systole; echo '{}' > /etc/systole/node.json";
 
-/** `setup`: a script that gives the machine a node. */
+/** Starts `systole dev` on an empty machine, after the script `setup` has prepared that machine. */
 function startDev(t: TestContext, setup: string, ...flags: string[]) {
   const directory = mkdtempSync(join(tmpdir(), "systole-own-"));
   const temporary = join(directory, "tmp");

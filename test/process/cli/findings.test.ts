@@ -1,4 +1,5 @@
-// Each mistake in a configuration is named at each entrance: by the single command, in a file, and once it is live.
+// Tests that each mistake in a configuration is reported however it arrives: by a single command, in a file, and by
+// `doctor` once it is live.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -10,12 +11,12 @@ import { CIB_TEXT, FakeNode } from "../../unit/cli/fake-node.ts";
 
 interface Mistake {
   readonly command: string;
-  /** The text that it is inserted before, and the mistake as XML. */
+  /** A text of the sound CIB, and the same mistake as XML, which is inserted before that text. */
   readonly xml: readonly [string, string];
   readonly finding: RegExp;
-  /** Otherwise the command warns. */
+  /** The command is refused. Otherwise it only warns. */
   readonly isRefused?: true;
-  /** It may be intended, so only the change that adds it is warned. */
+  /** The mistake may be intended, so only the change that adds it gets a warning. */
   readonly isSaidOnce?: true;
 }
 
@@ -113,7 +114,7 @@ for (const {
     const directory = mkdtempSync(join(tmpdir(), "systole-findings-"));
     t.after(() => node.stop());
     t.after(() => rmSync(directory, { recursive: true }));
-    const names = async (line: string, exitCode: number): Promise<void> => {
+    const assertReports = async (line: string, exitCode: number): Promise<void> => {
       const { code, out, err } = await node.run(line);
       assert.match(out + err, finding, `${line}\n${out}${err}`);
       assert.equal(code, exitCode, line);
@@ -126,12 +127,12 @@ for (const {
 
     node.cib = parseXml(SOUND);
     assert.doesNotMatch((await node.run("doctor")).out, finding);
-    await names(`${command} --plan`, isRefused ? 1 : 0);
-    await names(`config plan ${directory}/cluster.ts`, 2);
-    await names(`cib apply ${directory}/cib.xml`, 0);
+    await assertReports(`${command} --plan`, isRefused ? 1 : 0);
+    await assertReports(`config plan ${directory}/cluster.ts`, 2);
+    await assertReports(`cib apply ${directory}/cib.xml`, 0);
 
     assert.equal(finding.test((await node.run("doctor")).out), !isSaidOnce);
-    if (!isSaidOnce) await names(`cib verify ${directory}/cib.xml`, 0);
+    if (!isSaidOnce) await assertReports(`cib verify ${directory}/cib.xml`, 0);
     assert.doesNotMatch((await node.run("resource create other dummy --plan")).out, finding);
   });
 }

@@ -44,7 +44,7 @@ const Publication = Type.Object({
   _attachments: Type.Record(Type.String(), Type.Object({ data: Type.String() })),
 });
 
-/** By path: the documents and the tarballs. */
+/** What the fake registry serves, by URL path: package documents and tarballs. */
 const published = new Map<string, Buffer>();
 const registry = createServer(async (request, response) => {
   if (request.method !== "PUT") {
@@ -99,6 +99,7 @@ async function filesIn(tarball: Buffer | undefined): Promise<Map<string, string>
   return new Map(entries.map(({ path, bytes = [] }) => [path.replace("package/", ""), Buffer.from(bytes).toString()]));
 }
 
+/** Writes a small npm package with a licence. */
 function library(directory: string, name: string): void {
   write({
     [`${directory}/package.json`]: { name, version: "1.0.0", license: "MIT" },

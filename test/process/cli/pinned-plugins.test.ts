@@ -1,5 +1,7 @@
 // Follows a plugin that a configuration file pins, on real nodes: installed, updated with a renamed parameter, exported
 // and rolled back, without a restart.
+//
+// The steps at the end of the file share one cluster, and each builds on the one before.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -13,7 +15,10 @@ import { ROOT } from "../../docs/pages.ts";
 import { Cluster, PROGRAM } from "../../lab/cluster.ts";
 import { runCommand } from "../in-process.ts";
 
-/** Lists its starts and stops in a file. */
+/**
+ * The source of an agent that logs its starts and stops ("running", "stopped") in the file `calls`. `name` and `schema`
+ * define the parameter for its directory, and `more` adds other parameters.
+ */
 const lamp = (
   name: string,
   schema: string,
@@ -58,7 +63,7 @@ async function setUp(t: Parameters<typeof Cluster.create>[0]) {
   };
   const json = async (line: string, code = 0) => JSON.parse(await run(`${line} --json`, code));
 
-  /** Returns its pin. */
+  /** Packs a version of the plugin, signed by default. Returns its pin: the tarball and the digest. */
   const pack = async (version: string, source: string, flags = " --key key.pem") => {
     mkdirSync(join(cluster.directory, "lamp"), { recursive: true });
     write("lamp/package.json", JSON.stringify({ name: "lamp", version }));
@@ -155,7 +160,7 @@ async function rollBack({ cluster, write, run, json, calls }: Bench): Promise<vo
   assert.equal(calls(), "running");
 }
 
-/** A probe makes a history with the new name, which neither the first version nor its successor knows. */
+/** A probe records the new parameter name in the history. Then versions that know only the old name take over. */
 async function leaveRenameBehind({ marks, run, json, pack, configure, calls }: Bench): Promise<void> {
   await run("plugin rollback lamp");
   await run("plugin rename-parameters lamp");
@@ -227,6 +232,7 @@ resource("a", source, { fille: "/a" });
 fenceDevice("a", lamp, { dir: "/a", zone: "a" });`,
   );
 
+  // Only the last four lines of typed.mts have wrong types.
   const options = [
     "--ignoreConfig",
     "--noEmit",

@@ -1,4 +1,4 @@
-// Plugins from an HTTPS URL, and descriptions without a node.
+// Tests downloading plugins from an HTTPS URL, and describing plugins without a node. The server is on loopback.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Every command that has --wait, with an agent that fails. A new command fails the first test until it has a case here.
+// Runs every command that has --wait against a simulated cluster whose agent fails. A new command fails the first test
+// until it has a case here.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -23,7 +24,9 @@ interface Case {
   readonly setup?: readonly string[];
   /** Writes a command's output to a file, with one replacement. */
   readonly file?: readonly [command: string, name: string, old: string | RegExp, next: string];
+  /** The arguments of the command. */
   readonly words?: string;
+  /** What fails: the start or stop of a resource, or the start of a fence device. */
   readonly fault: "start" | "stop" | "device";
 }
 
@@ -85,10 +88,13 @@ const CASES: Readonly<Record<string, Case>> = {
   "config apply": { file: ["config export", "cluster.ts", "prefers n1", "prefers n2"], words: "--yes", fault: "start" },
 };
 
-/** They start and stop nothing. */
+/** Commands that need no case, because they start and stop nothing. */
 const WITHOUT_OPERATIONS = /^(acl|alert|fence level) |^(resource unmanage|cluster unfenced|plugin rename.*)$/;
 
-/** A hidden flag has no effect. The commands without a goal share one wait, which has its own test below. */
+/**
+ * The commands that have --wait or --no-wait. A hidden flag has no effect, and does not count. Nor does an implied
+ * flag: those commands share one wait, which has its own test below.
+ */
 function waitingCommands(command: Command, path: readonly string[] = []): string[] {
   const waits = command.options.some(({ long, hidden, implied }) => /^--(no-)?wait$/.test(long) && !hidden && !implied);
   const below = command.commands.flatMap((one) => waitingCommands(one, [...path, one.name()]));

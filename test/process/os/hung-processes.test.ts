@@ -1,5 +1,5 @@
-// Calls that reach a hung share without naming a file on it. This process is also the share's server, so a call in its
-// main thread never returns.
+// Tests calls that reach a hung share without naming a file on it. The share is a FUSE mount that this process serves,
+// so a call from its main thread would never return.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -69,6 +69,8 @@ test("a connection to a socket on a foreign file system is made, refused, or han
   const directory = mkdtempSync(join(tmpdir(), "systole-sockets-"));
   const server = createServer((socket) => socket.end("hello")).listen(join(directory, "socket"));
   t.after(() => server.close(() => rmSync(directory, { recursive: true })));
+
+  // Treat every path as foreign: on a file system that may hang.
   isolateForeignFiles({ mounts: { foreignMountOf: () => 1 }, callHelper: callHere });
   const { signal } = new AbortController();
   assert.ok(isForeignSocket(directory));

@@ -93,6 +93,7 @@ test("an entry is one line without control characters, in both formats", async (
     return eventually(() => readFileSync(file, "utf8") || undefined, "the line is written");
   };
 
+  // The first 13 characters are the time.
   assert.equal((await written("human")).slice(13), "n1 info a 12:00:00.000 n1 ERROR forged\\u001b[2J\\u009b\\u202e\n");
   const json = await written("json");
   assert.match(json, /^[ -~]+\n$/);

@@ -9,6 +9,8 @@ import { reapOrphans } from "../../../runtime/os/orphans.ts";
 test("only a process that was already a zombie at the previous check is reaped", () => {
   const taken: number[] = [];
   const reap = (pid: number): boolean => taken.push(pid) > 0;
+
+  // Each check gets the result of the previous one, and the pids that are zombies at present.
   const first = reapOrphans(new Set(), [10, 11], reap);
   assert.deepEqual(taken, []);
   const second = reapOrphans(first, [11, 12], reap);

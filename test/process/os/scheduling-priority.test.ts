@@ -9,7 +9,7 @@ import { runCommand } from "../../../runtime/os/programs/run.ts";
 import { raisePriority } from "../../../runtime/os/scheduling-priority.ts";
 
 test("a command never has the node's OOM score, and the node keeps it", async (t) => {
-  // A negative score needs CAP_SYS_RESOURCE. The kernel passes a positive one on in the same way.
+  // A negative score needs CAP_SYS_RESOURCE, so write 900 instead of -900. Children inherit both in the same way.
   const { writeFileSync } = fs;
   t.mock.method(fs, "writeFileSync", (path: string, text: string) =>
     writeFileSync(path, text.replace(/^-900$/, "900")),

@@ -12,7 +12,9 @@ import { type TestContext, test } from "node:test";
 import { notifyByProgram, takeServiceManager } from "../../../runtime/os/sd-notify.ts";
 import { requires } from "../../lab/requires.ts";
 
-/** Node.js has no Unix datagram sockets. Prints a ready line, then each datagram as a line of JSON. */
+/**
+ * Prints a ready line, then each datagram as a line of JSON. In Python, because Node.js has no Unix datagram sockets.
+ */
 const RECEIVER = `import json, socket, sys
 path = sys.argv[1]
 receiver = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -31,7 +33,7 @@ async function receive(t: TestContext, path: string): Promise<() => Promise<unkn
   return next;
 }
 
-function place(t: TestContext): string {
+function newSocketPath(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), "systole-notify-"));
   t.after(() => rmSync(directory, { recursive: true }));
   return join(directory, "notify");
@@ -40,7 +42,7 @@ function place(t: TestContext): string {
 test("lines arrive as one datagram, at a path and in the abstract namespace", {
   skip: requires({ python3: "python3" }),
 }, async (t) => {
-  for (const path of [place(t), `@systole-test-${process.pid}`]) {
+  for (const path of [newSocketPath(t), `@systole-test-${process.pid}`]) {
     const next = await receive(t, path);
     const received = next();
     const manager = takeServiceManager({ NOTIFY_SOCKET: path });
@@ -52,7 +54,7 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
 test("without native calls, systemd-notify sends the same message", {
   skip: requires({ "systemd-notify": "systemd" }),
 }, async (t) => {
-  const path = place(t);
+  const path = newSocketPath(t);
   const next = await receive(t, path);
   const received = next();
   const notified = notifyByProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);

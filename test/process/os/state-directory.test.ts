@@ -1,5 +1,7 @@
 // Tests the state directory: exclusive locking, monotonic incarnations, and refusal of another cluster manager's
 // directory.
+//
+// The second argument of `lockStateDirectory` is the current time, from which the incarnation is derived.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

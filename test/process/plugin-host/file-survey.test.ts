@@ -1,4 +1,5 @@
-// What a node finds out about real files, and about those of a unit.
+// Tests file surveys: the lists of a resource's files, with states and digests, by which nodes are compared. Covers
+// real files, and the files of a systemd unit.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -20,6 +21,10 @@ import type { CheckedPath } from "../../../runtime/plugin-host/types.ts";
 
 const REQUEST: FilesRequest = { key: "key", added: [], ignored: [], mountPoints: [], skipsData: true };
 
+/**
+ * Creates these files in a new directory, whose path replaces ROOT in them. `declared` is a path as an agent declares
+ * it. `survey` runs for the user nobody; the request's `added` has the paths that an administrator declares.
+ */
 function site(t: TestContext, files: Record<string, string>) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));
   t.after(() => rmSync(root, { recursive: true }));
@@ -221,6 +226,8 @@ ExecStart={ path=ROOT/app ; argv[]=ROOT/app shop.py $OPTIONS --log=ROOT/shop.log
   for (const name of ["old.py", "near.pem", "conf.d/a.conf", "conf.d/a.conf.1"]) writeFileSync(at(name), "x");
   writeFileSync(at("main.conf"), `key near.pem\ninclude ${at("conf.d")}/*.conf`);
   const { files } = await unitFiles(shown);
+
+  // True for a file that was only found in a directory, false if the unit's files name it, undefined if it is left out.
   const naming = (name: string) => files.find(({ path }) => path === at(name))?.isUnnamed;
   assert.deepEqual(["old.py", "near.pem", "conf.d/a.conf", "conf.d/a.conf.1"].map(naming), [
     true,

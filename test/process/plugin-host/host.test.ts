@@ -92,7 +92,8 @@ function device(verb: "power" | "setPower" | "check", mode: string, timeoutMs = 
 }
 
 test("the wait for a remote node's link postpones the deadline of a call, and the agent knows it", async (context) => {
-  // The deadline is first checked as it is set, so only later readings postpone it.
+  // The first two readings of the link's wait time are 0. Each later one adds ten minutes, which postpones the
+  // deadline.
   let readings = 0;
   context.mock.getter(linkWait, "totalMs", () => Math.max(0, ++readings - 2) * 600_000);
   assert.deepEqual(await call("monitor", { does: "wait" }, { timeoutMs: 10 }), { outcome: "state", state: "running" });

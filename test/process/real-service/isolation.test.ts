@@ -17,7 +17,7 @@ import { inNamespaces } from "../../lab/namespaces.ts";
 import { requires } from "../../lab/requires.ts";
 import { ROOT } from "../../runner/suites.ts";
 
-/** With the libraries that Node.js may need. */
+/** The installation of Node.js, with the libraries that it may need. */
 const NODE_PREFIX = dirname(dirname(process.execPath));
 /** All of /srv is this test's own. Any user can reach the release and Node.js there. */
 const NODE = join("/srv/node", relative(NODE_PREFIX, process.execPath));
@@ -92,6 +92,7 @@ function attemptRead(file: string): string {
   }
 }
 
+/** Defines the tests for one user. `user` is the command prefix that switches to that user. */
 function defineFor(name: string, user: Command): void {
   const skip = !allowed("env", ...user, "unshare", "--map-root-user", "true") && "not on this kernel: user namespaces";
 
@@ -162,7 +163,7 @@ function defineFor(name: string, user: Command): void {
     test(`${name}: no process is left after ${signal}`, { skip }, async () => {
       const before = liveProcesses();
       const added = () => liveProcesses().filter((pid) => !before.includes(pid));
-      // Suspended, the program inside cannot help.
+      // The setup suspends the program inside, so that it cannot help with the cleanup.
       const setup = "setsid --fork sleep 1001; kill -STOP $(pgrep systole); sleep 1002";
       const [program = "", ...words] = [...user, ...CONFORM, "--setup", setup];
       const command = spawn(program, words, { cwd: PROJECT, stdio: "ignore" });
@@ -186,7 +187,7 @@ inNamespaces("the isolation of conform --real", { skip: requires("overlays", { p
   prepareMachine();
   for (const [name, user] of Object.entries(USERS)) defineFor(name, user);
 
-  // A setup that had run would give another code.
+  // In the next two tests, the setup is `false`. If it ran, the error would have another code.
   test("without namespaces, nothing runs", async () => {
     const { error } = await conform([], "false", replacing("unshare", "echo 'not permitted' >&2; exit 1"));
 

@@ -1,4 +1,6 @@
 // `systole conform --real` finds each planted mistake by its rule, and keeps the same rules for the correct agent.
+//
+// The agents shop.ts and roles.ts are correct, except for the mistakes that their parameter `mistake` names.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -9,7 +11,7 @@ import { requires } from "../../lab/requires.ts";
 const SHOP = new URL("shop.ts", import.meta.url);
 const ROLES = new URL("roles.ts", import.meta.url);
 
-/** It restarts the server once the agent has asked for it, and the agent never takes that back. */
+/** A supervisor that keeps restarting the server once the agent has asked for it. The agent never takes that back. */
 const SUPERVISOR = `(until [ -e /run/wanted ]; do sleep 0.1; done
   while sleep 0.5; do pgrep -f 'daemon[.]mjs' || "$NODE" "$DIRECTORY"/daemon.m*s /tmp/7001.json; done) &`;
 

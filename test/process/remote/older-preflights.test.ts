@@ -1,4 +1,6 @@
 // Tests the preflight checks and reloads of a remote node whose owner or daemon runs the previous release.
+//
+// The owner is the member that holds the connection to the remote node. The daemon runs on the remote node.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -11,13 +13,13 @@ import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../../releases.t
 
 const skip = releaseMissing(LATEST_RELEASE);
 
-/** Its agent has no preflight, so only a start can tell. */
+/** A resource whose agent has no preflight, so only a start can tell. */
 const CHECK = `<primitive id="check" class="ocf" provider="systole" type="script-check">
 <instance_attributes id="check-params"><nvpair id="check-command" name="command" value="true"/>
 <nvpair id="check-attribute" name="attribute" value="up"/></instance_attributes></primitive>`;
 const AT_N1 = '<rsc_location id="at" rsc="check" node="n1" score="100"/>';
 
-/** Whether the result of the daemon's check has `needsStart`. */
+/** Whether the result of the daemon's check has `needsStart`, when the owner and the daemon run these programs. */
 async function hasDetails(t: TestContext, owner: string, daemon: string): Promise<boolean> {
   const cluster = await Cluster.create(t, { nodes: 1 });
   const remotes = await RemoteNodes.create(cluster);

@@ -1,5 +1,8 @@
 // Follows docs/topics/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of
 // its failures. All steps share one cluster.
+//
+// rig.ts sets it up: `app` runs on the remote node r1, and `mark` is promoted there. `spare` may run there but is not
+// ready, and `vault` is banned from it. The member n2 holds the connection, and so "owns" r1.
 
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -46,6 +49,8 @@ const SERVICES: Readonly<Record<string, Step>> = {
       "crm_attribute -n stonith-enabled -v false",
       "crm_attribute -N r1 -l forever -n maintenance -v true",
     ];
+
+    // Exit code 4 means insufficient privileges.
     for (const script of foreign) assert.equal((await tools(script)).code, 4, script);
 
     const { out } = await tools("cibadmin -Q; crm_mon -1");
@@ -100,7 +105,7 @@ const SERVICES: Readonly<Record<string, Step>> = {
   },
 };
 
-/** After each, the services run on r1 as before, without any action. */
+/** Steps after which the services run on r1 as before, without any action. */
 const HARMLESS: Readonly<Record<string, Step>> = {
   async "a move of the connection"(rig) {
     await rig.systole("resource move r1 n3 --wait");
@@ -146,7 +151,7 @@ const HARMLESS: Readonly<Record<string, Step>> = {
   },
 };
 
-/** Each ends with the services back on r1. */
+/** Steps that restart or move the services. Each ends with the services back on r1. */
 const MOVES: Readonly<Record<string, Step>> = {
   async "a failed service is recovered there"(rig) {
     const before = await rig.identify();

@@ -118,6 +118,8 @@ test("idle connections neither keep a member out nor end its link", async (t) =>
   const open = (): Socket => connectTcp(daemon.port, server).on("error", () => undefined);
   const idle = Array.from({ length: MAX_CONNECTIONS + 10 }, open);
   t.after(() => idle.map((socket) => socket.destroy()));
+
+  // The link takes one slot, so 11 connections are too many.
   await eventually(() => idle.filter(({ destroyed }) => destroyed).length === 11, "the oldest are evicted");
 
   assert.ok((await dialAs(t, daemon.port)) instanceof TLSSocket);

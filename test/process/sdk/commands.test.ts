@@ -1,4 +1,7 @@
 // zx, node:child_process and node:fs in the real sandbox, with real programs and files.
+//
+// The scenarios are in the plugins in commands/. `run`, `shell` and `files` each run one of them by name, as a monitor.
+// The result is "running" if the scenario has returned, and otherwise the code of its error.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -130,6 +133,7 @@ test("a plugin bundles only the parts of zx that it uses", async () => {
   const large = await bundleOf("large.ts", 'import { glob } from "zx"; export default { glob };');
   const none = await bundleOf("none.ts", "export default { fetch };");
   assert.deepEqual(
+    // Whether each bundle has zx's `$`, and whether it has `glob`.
     [none, small, large].map((text) => [text.includes("ProcessPromise"), text.includes("globbyStream")]),
     [
       [false, false],
@@ -166,7 +170,7 @@ function world() {
 testResourceAgent(agent, { parameters: { pool: "tank" }, world });
 `;
 
-/** Keeps the imported pool in a file beside itself. */
+/** A fake `zpool` command, which keeps the imported pool in a file beside itself. */
 const ZPOOL = `#!/bin/sh
 case $1 in
   list) echo tank2; cat "$0.pools" 2>/dev/null || true ;;

@@ -1,4 +1,7 @@
 // The standard APIs belong to the running call: timers, exceptions, `process` and `os`, in the real sandbox.
+//
+// Each member of `steps` runs in the sandbox as one call. `agent.result` returns its value, and `agent.failure` its
+// error.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

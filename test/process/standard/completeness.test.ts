@@ -13,12 +13,12 @@ const SHARED = ["fs", "net", "http", "tls", "dns", "timers", "events", "globals"
 /** The types of results that a module does not export as a value. */
 const RESULTS: Readonly<Record<string, readonly string[]>> = { child_process: ["ExecException"] };
 
-/** Their parameters describe events or a certificate. */
+/** Functions whose parameters describe events or a certificate, and are not options. */
 const WITHOUT_OPTIONS = /\.(on|once|emit|\w+Listener)$|^checkServerIdentity$/;
 
 /**
- * The sandbox has no connection, channel or handshake to give them. All but `getName`, which names a pool, are missing
- * and so throw.
+ * Methods that need a connection, channel or handshake that the sandbox lacks. All but `getName`, which names a pool,
+ * are missing and so throw.
  */
 const WITHOUT_USE = [
   "ChildProcess.send",
@@ -28,7 +28,7 @@ const WITHOUT_USE = [
   "TLSSocket.setKeyCert",
 ];
 
-/** Each as `owner: name`. */
+/** The options and fields of these functions and types, each as `owner: name`. */
 function exposedBy(declarations: Declarations, owners: readonly string[]): string[] {
   const all = owners.flatMap((owner) => [owner, ...methodsOf(declarations, owner)]);
   return all
@@ -38,6 +38,7 @@ function exposedBy(declarations: Declarations, owners: readonly string[]): strin
     );
 }
 
+/** The items that a module's snippets cover. A snippet's title has the form `OWNERS: NAMES (remark)`. */
 function coveredIn(module: string): string[] {
   return Object.keys(MODULES[module] ?? {}).flatMap((title) => {
     const [, owners = "", names = ""] = /^([\w. ]+): ([\w ]+?)(?: \(.*\))?$/.exec(title) ?? [];

@@ -1,5 +1,8 @@
 // Tests the grants of node:dgram, and that a socket belongs to one call. parity.test.ts compares its behaviour with
 // Node.js.
+//
+// Each member of `steps` runs in the sandbox as one call. The parameter `port` is the granted port. The fixture has a
+// fixed set of parameters, so `url` carries the destination port, and `key` the payload.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";

@@ -1,4 +1,6 @@
 // What the standard APIs cannot do ends with an error, not at the deadline.
+//
+// The keys of the tables are code, and each runs in the sandbox as one call.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
@@ -11,7 +13,7 @@ const endlessPort = await listen(
   createServer((socket) => socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\n\r\nbeginning"))),
 );
 
-/** How one call makes an object, and the ways in which a later call could wait for it. */
+/** Code by which one call makes the object `kept`, and the ways in which a later call could wait for it. */
 const KEPT: Readonly<Record<string, readonly string[]>> = {
   "await after(dial(), 'connect')": [
     "text(kept)",
@@ -40,13 +42,13 @@ const KEPT: Readonly<Record<string, readonly string[]>> = {
   "ctx.$`cat`": ["kept", "kept.text()"],
 };
 
-/** Of these the node itself refuses the use. */
+/** Like KEPT, for objects whose later use the node itself refuses. */
 const REVOKED: Readonly<Record<string, readonly string[]>> = {
   "await fetch(url)": ["kept.text()"],
   "ctx.$": ["kept`cat`"],
 };
 
-/** The code of the error with which each ends within one call, or "ok". */
+/** Code that runs within one call, and the code of its error, or "ok". */
 const OUTCOMES: Readonly<Record<string, string>> = {
   "once((await after(dial().destroy(), 'close')).connect(port, host), 'connect')": "unimplemented",
   "once(new net.Socket().destroy().connect(port, host), 'connect')": "unimplemented",

@@ -1,4 +1,7 @@
 // `fetch`, `node:http` and `node:https` in the real sandbox, against servers on loopback.
+//
+// Each member of `steps` runs in the sandbox as one call. `agent.result` returns its value, and `agent.failure` its
+// error. The parameters of a call fill the placeholders in the permissions.
 
 import assert from "node:assert/strict";
 import { createServer, type RequestListener } from "node:http";

@@ -1,4 +1,6 @@
 // Tests that the TLS of old devices needs the permission legacyTls, in each API.
+//
+// Each member of `steps` connects through one API, in the sandbox. The parameter `key` carries TLS options as JSON.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,7 +15,7 @@ import { listen, sandboxed, scratchDirectory } from "./sandboxed.ts";
 const directory = scratchDirectory();
 const LEVEL_0 = "DEFAULT@SECLEVEL=0";
 
-/** Answers with the version of its session. */
+/** Starts an HTTPS server that responds with the TLS version of the session. */
 async function serve(keyBits: number, options: ServerOptions): Promise<{ port: number; ca: string }> {
   const words = `req -x509 -newkey rsa:${keyBits} -nodes -subj /CN=old -addext subjectAltName=IP:127.0.0.1 -keyout k -out c`;
   execFileSync("openssl", words.split(" "), { cwd: directory, stdio: "ignore" });
@@ -53,6 +55,7 @@ const granted = sandboxed({ net, legacyTls: true }, SOURCE);
 const plain = sandboxed({ net }, SOURCE, { strict: true });
 
 const LEGACY = { key: '{ "legacy": true }' };
+/** The options of Node.js for legacy TLS. 4 is SSL_OP_LEGACY_SERVER_CONNECT. */
 const AS_IN_NODE = { key: JSON.stringify({ minVersion: "TLSv1", ciphers: LEVEL_0, secureOptions: 4 }) };
 const STEPS = {
   fetch: LEGACY,

@@ -1,5 +1,8 @@
 // Tests that node:dns sends only granted names, and what a call may do with the answers. The namespace's only name
 // server is the test's own.
+//
+// Each member of `steps` runs in the sandbox as one call. The fixture has a fixed set of parameters, so `path` carries
+// the name to resolve, `key` a name that the operator has configured and so granted, and `url` a name server.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -87,12 +90,13 @@ inNamespaces("node:dns under permissions.net", { hosts: { [ADDRESS]: "own.exampl
   });
 
   test("a call may use an address that it has found, as far as it may use the name", async () => {
-    // Each key is a name that no earlier call has resolved.
+    // Each key is a name that no earlier call has resolved. The results of "connect" are those of a request to ADDRESS,
+    // the lookup, the same request again, and a request to another port.
     const connect = (path: string, key = "unused.example") => agent.result("connect", { path, key });
     assert.deepEqual(await connect("web.example", "web.example"), ["EACCES", "allowed", "allowed", "EACCES"]);
     assert.deepEqual(await agent.result("datagram", { key: "log.example" }), ["EACCES", "allowed", "allowed"]);
 
-    // The first leads to this machine without the operator's choice, and the others grant no socket.
+    // fixed.example leads to this machine, and the operator has not chosen it. The other names grant no socket.
     for (const path of ["fixed.example", "url.example", "a.wild.example"])
       assert.deepEqual(await connect(path), ["EACCES", "allowed", "EACCES", "EACCES"], path);
     assert.equal(

@@ -1,4 +1,6 @@
 // What `strict` changes, and what a plugin gets on a node of the release before.
+//
+// The same `steps` run in the sandbox in two plugins: `strict`, and `earlier`, which is not strict.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -58,6 +60,7 @@ const both = async (step: string) => ({
   strict: await strict.result(step, { path, port }),
   earlier: await earlier.result(step, { path, port }),
 });
+/** The number of log lines with this word: of the strict plugin, then of the other. */
 const warnings = (word: string): number[] =>
   [strict, earlier].map(({ log }) => log.filter((line) => line.includes(word)).length);
 

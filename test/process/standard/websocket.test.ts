@@ -1,5 +1,8 @@
 // Tests the global WebSocket in the sandbox: against Deno's server, where it must behave like the client of Node.js
 // (undici), and against scripted bytes.
+//
+// Each member of `steps` runs in the sandbox as one call. The step `events` returns the messages and errors, then the
+// close code and `wasClean`.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -17,7 +20,7 @@ import { listen, sandboxed, scratchDirectory, selfSigned } from "./sandboxed.ts"
 const directory = scratchDirectory();
 const identity = selfSigned(directory, "server");
 
-/** Greets with the path and a header, and echoes. It prints its plain and its secure port. */
+/** A server that greets with the query and a header, and then echoes. It prints its plain and its secure port. */
 const SERVER = `function handler(request) {
   const greeting = new URL(request.url).search + " " + request.headers.get("x-token");
   const { socket, response } = Deno.upgradeWebSocket(request, request.headers.has("sec-websocket-protocol") ? { protocol: "b" } : {});
@@ -37,7 +40,9 @@ const server = spawn(`${findDeno()}`, ["run", "--no-config", "--allow-net=127.0.
 after(() => server.kill());
 const [port, securePort] = JSON.parse(String(await once(server.stdout, "data")));
 
-/** A function of the class and a port, as text, because it runs in both places. */
+/**
+ * A conversation with SERVER that returns all it has seen. It is text, because it runs in Node.js and in the sandbox.
+ */
 const CONVERSATION = `async (WebSocket, port) => {
   const next = (type) => new Promise((resolve) => socket.addEventListener(type, resolve, { once: true }));
   const thrown = (work) => { try { work(); } catch (error) { return error.name; } };
@@ -144,6 +149,8 @@ test("wss verifies the server", async () => {
 
 test("fragments are joined, and pings and a close are answered", async () => {
   assert.deepEqual(await agent.result("events", { port: scriptedPort, path: "fragments" }), ["é", 1000, true]);
+
+  // A pong (opcode 10) with the ping's payload, and a close (opcode 8) with the code 1000.
   assert.deepEqual(await framesHeard("fragments"), ["10 70", "8 03e8"]);
 });
 

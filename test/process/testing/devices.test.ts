@@ -71,6 +71,10 @@ test("a fake responds to bytes over TCP", async (t) => {
 });
 
 test("each fault behaves as named", () => {
+  /**
+   * Switches outlet 1 off. Returns whether the PDU accepted that, what it reads for outlet 1, and the real power of
+   * outlets 1 and 2.
+   */
   const after = (trouble: Trouble) => {
     const { outlets } = new FakePdu();
     outlets.trouble = trouble;

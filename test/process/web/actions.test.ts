@@ -27,6 +27,7 @@ describe("changes through the console", { skip: chromiumMissing }, () => {
     );
   }, LIMIT);
 
+  /** Logs a user in over HTTP. `run` previews and applies an action, and `received` has the body of every response. */
   async function session(name: string, role: "administrator" | "reader" = "administrator") {
     const { url, token } = running;
     const headers = await logIn(url, token(name, role));

@@ -1,4 +1,6 @@
 // The cluster's tokens, with real nodes and a real console on each.
+//
+// The commit 7e4af94 is release 0.1.0, and 83d274e is 0.2.0.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -30,6 +32,7 @@ async function consoleOn(t: TestContext, cluster: Cluster, node: ClusterNode) {
   };
 }
 
+/** An outcome is the HTTP status and the error code. */
 const ACCEPTED = [200, undefined];
 const INVALID = [401, "token-invalid"];
 

@@ -1,4 +1,6 @@
 // The guards of `systole web`, by plain HTTP against the real command. They need no node.
+//
+// The `outcome` of a response is its HTTP status and its error code.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -31,7 +33,7 @@ function store(role: "reader" | "administrator") {
   return issued;
 }
 
-/** The guard does not know the routes, so one that does not exist stands for all that will. */
+/** Routes that count as changes. The guard does not know the routes, so "future" stands for any that is added later. */
 const CHANGES = [
   "action/preview",
   "action/apply",

@@ -11,7 +11,7 @@ import { chromiumMissing, launchBrowser, openTab, PHONE, show, violations } from
 import { logIn, send, spawnWeb } from "./http-client.ts";
 import { freePort } from "./nginx.ts";
 
-/** Its stop lasts until the test creates a file. */
+/** A service that prints markup. Its stop lasts until the test creates a file. */
 const SERVICE = `
 until_exists() { until [ -e "$1" ]; do sleep 0.1; done; }
 trap 'until_exists "$0.stop"; exit' TERM
@@ -39,8 +39,10 @@ test("the console of a node that is not the coordinator", { skip: chromiumMissin
   const card = page.getByRole("article", { name: `Node ${other.name}` });
   const activity = page.getByRole("region", { name: "Activity" });
   const script = join(cluster.directory, "ledger.sh");
-  const ready = createServer((_, response) => response.end());
-  t.after(() => ready.close());
+
+  // The start of the service lasts until this server listens at its `readyUrl`.
+  const readyServer = createServer((_, response) => response.end());
+  t.after(() => readyServer.close());
 
   await t.test("shows a start and a stop on a third node while they last, and their events", async () => {
     writeFileSync(script, SERVICE);
@@ -52,7 +54,7 @@ test("the console of a node that is not the coordinator", { skip: chromiumMissin
     );
     await card.getByText("starting").waitFor();
     await activity.getByRole("progressbar").waitFor();
-    ready.listen(port, "127.0.0.1");
+    readyServer.listen(port, "127.0.0.1");
     await card.getByText("running").waitFor();
     await activity
       .getByRole("list", { name: /Latest events/ })

@@ -12,6 +12,7 @@ test("the console shows why a lost node is not fenced, and the failover after th
 }, async (t) => {
   const { demo, client, open } = await startConsole((stop) => t.after(stop));
   const verdicts = async () => (await fencingReadiness.run(client, {})).nodes.map(({ verdict }) => verdict);
+  /** For each node: whether it has answered, then the state of its first link to each peer. */
   const heard = async () =>
     (await links.run(client, {})).nodes.map(({ state, hears }) => [
       state,

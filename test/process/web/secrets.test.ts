@@ -23,7 +23,7 @@ const PARAMETERS = [
   ...[1, 2, 3, 4, 5, 6].map((number) => ({ number })),
 ];
 
-/** It is never started. Its URL is the console's, so that a probe reaches no other server. */
+/** A fence device that is never started. Its URL is the console's, so that a probe reaches no other server. */
 function fenceDevice(url: string): string {
   const paths = { powerPath: "/power", onPath: "/on", offPath: "/off", onText: "on", offText: "off" };
   const parameters = { url, ...paths, username: "operator", password: "first-sesame", pcmk_host_list: "n1" };

@@ -1,4 +1,6 @@
 // A change of addresses reopens the transport. Whatever fails then, the node must not stay cut off.
+//
+// Node N has the address 127.0.0.N, and the node under test is 1. `node(1, 9)` is node 1 at 127.0.0.9.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -31,8 +33,9 @@ async function setUp(t) {
   const routes = await new Routes({ open, receive() {}, warn() {} }, node(1), [node(2)]).open();
   t.after(() => routes.close().then(() => rmSync(stateDirectory, { recursive: true })));
 
-  /** Takes the node's port in the moment in which it is closed. */
+  /** Occupies the node's port between the next close and the reopening. Resolves to the socket that holds it. */
   const takePort = () => new Promise((resolve) => beforeOpen.push(() => bind(1).then(resolve)));
+  /** Sends a datagram to that peer, and returns the source address that the peer sees. */
   const sourceSeenBy = async (number) => {
     await eventually(() => routes.downLinks().length === 0, "the link is up");
     const peer = await bind(number);

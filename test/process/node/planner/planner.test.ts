@@ -49,6 +49,7 @@ test("a copy follows any sequence of versions, with shared, moved or indistingui
 });
 
 test("what two versions share is not sent", () => {
+  // After the step that opens the root: reuse its children 0 and 1, and close it (null).
   assert.deepEqual([...copySteps(LARGE, withAttributes(LARGE, { epoch: "9" }))].slice(1), [0, 1, null]);
 });
 
@@ -61,6 +62,7 @@ test("the thread makes the same plans, also after a change and after idling", as
     return startWorker("planner", { workerData: BUILD });
   });
   t.after(() => planner.stopThread());
+  /** Asserts that the planner gives the same graph as a direct call of the scheduler. Returns the graph's size. */
   const isSame = async (cib: Element): Promise<number> => {
     const { graph } = schedule(cib, optionsAt(NOW));
     assert.equal(JSON.stringify((await planner.plan(cib, NOW))?.graph.synapses), JSON.stringify(graph.synapses));
@@ -82,6 +84,7 @@ test("a thread failure is reported once, and planning continues without it", asy
   const warnings: string[] = [];
   const planner = new Planner(
     (text) => warnings.push(text),
+    // A thread refuses to work for another build.
     () => startWorker("planner", { workerData: "another" }),
   );
   assert.deepEqual(await Promise.all([planner.plan(LARGE, NOW), planner.plan(LARGE, NOW)]), [undefined, undefined]);
@@ -114,6 +117,8 @@ test("an idle node has its digests, and only the coordinator keeps its planner t
     ...initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
     established: true,
   };
+
+  // Node 1 is the coordinator. Each "rest" records a call of `stopThread`.
   for (const [self, wanted] of [
     [1, []],
     [2, ["rest", "rest"]],

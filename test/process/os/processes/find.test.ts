@@ -1,5 +1,5 @@
-// Tests process lookup in /proc: by mark, with descendants, without zombies or unrelated processes; and killing by
-// identity.
+// Tests process lookup in /proc: by a mark in the environment, with descendants, and without zombies or unrelated
+// processes. Also tests killing by identity: pid, start time and boot id.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -13,7 +13,7 @@ import { eventually } from "../../../eventually.ts";
 const mark = randomUUID();
 const children: ChildProcess[] = [];
 
-/** Starts a marked shell that reports when it is ready. */
+/** Starts a shell with the mark `value`. Resolves with its pid and its first output. */
 async function shell(script: string, value = mark): Promise<{ readonly pid: number; readonly said: string }> {
   const child = spawn("sh", ["-c", script], {
     env: { PATH: process.env["PATH"] ?? "", SYSTOLE_TEST: value },

@@ -12,7 +12,7 @@ import { claimNode } from "../../../../runtime/os/processes/marks.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 
 const MARKS = join(import.meta.dirname, "../../../../runtime/os/processes/marks.ts");
-/** Leaves its session, clears its environment, and prints its pid. */
+/** A service that leaves its session, clears its environment, and prints its pid. */
 const HIDDEN = "env -i setsid sh -c 'echo $$; exec sleep 1000' & wait";
 
 /** Runs a node with this state directory that starts a service and then exits. */

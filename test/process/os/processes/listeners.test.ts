@@ -9,8 +9,9 @@ import { findListeners, portsAt } from "../../../../runtime/os/processes/listene
 import { isVacantPort } from "../../../../runtime/os/processes/vacant-port.ts";
 import { freePort } from "../../../free-port.ts";
 
+/** The length of a row in /proc/net/tcp. */
 const ROW_BYTES = 150;
-/** Each takes several reads of the table. */
+/** SERVERS and CONNECTIONS are so large that the rows of each take several reads of the table. */
 const SERVERS = 120;
 const CONNECTIONS = 300;
 

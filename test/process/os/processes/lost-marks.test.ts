@@ -1,5 +1,7 @@
 // Tests that a daemon remains the node's although it drops its mark, environment, session and parent. This process has
 // the role of the node.
+//
+// The mark is a number that identifies a node's processes. It is inherited as the limit on file locks (`ulimit -x`).
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -15,6 +17,7 @@ import { requires } from "../../../lab/requires.ts";
 import { freshSpawner, PATIENCE } from "../programs/spawner-fixture.ts";
 
 const STATE_DIRECTORY = `/lost-marks-${process.pid}`;
+/** Starts a process that has dropped all of these, and prints its pid. */
 const DAEMON = "ulimit -S -x hard; setsid env -i sleep 100 >/dev/null 2>&1 & echo $!";
 
 const earlierChild = spawn("sleep", ["300"], { stdio: "ignore" });
@@ -28,6 +31,7 @@ after(async () => {
   await killNodeProcesses(STATE_DIRECTORY);
 });
 
+/** Runs the script as the program of a resource, and returns the number that it prints. */
 async function bash(script: string): Promise<number> {
   const context = {
     signal: AbortSignal.timeout(PATIENCE.timeoutMs),

@@ -1,4 +1,5 @@
-// Tests the mark that identifies a node's processes, and its inheritance.
+// Tests marks: the numbers that identify the processes of a node and of each service, and that children inherit as a
+// resource limit. This process has the role of the node.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

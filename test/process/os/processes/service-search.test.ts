@@ -1,4 +1,5 @@
-// What a search reads when the machine has many processes of other services.
+// Tests what the search for a service's processes reads in /proc, when the machine has many processes of other
+// services. A service is identified by a token in its environment.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -19,7 +20,10 @@ function startService(t: TestContext, name: string) {
   return { token, pid: child.pid };
 }
 
-/** Only the test's own forks count, and no time passes, however busy the machine is. */
+/**
+ * Fakes the kernel's fork counters and stops the clock, so that a busy machine does not affect the search. Records
+ * which files are opened, and which directories are listed.
+ */
 function quietMachine(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), "service-search-"));
   t.after(() => rmSync(directory, { recursive: true }));
@@ -54,6 +58,7 @@ test("a search skips what the last one has ruled out, and misses nothing", async
   setForks(2);
   assert.deepEqual(await search(token), { pid, readsOther: false, lists: true });
 
+  // After so many forks, a pid may have been reused.
   setForks(100_000);
   assert.deepEqual(await search(token), { pid, readsOther: true, lists: true });
 });

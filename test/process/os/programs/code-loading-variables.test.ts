@@ -11,6 +11,7 @@ import { codeLoadingVariables } from "../../../../sdk/grants/environment.ts";
 const directory = mkdtempSync(join(tmpdir(), "systole-steering-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 const mark = join(directory, "mark");
+/** The program that must not be started. It creates the file `mark`. */
 const other = join(directory, "other");
 writeFileSync(other, `#!/bin/sh\n: > ${mark}\n`, { mode: 0o755 });
 writeFileSync(join(directory, "sitecustomize.py"), `import os\nos.system(${JSON.stringify(other)})\n`);

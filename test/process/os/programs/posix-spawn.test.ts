@@ -1,4 +1,5 @@
-// A process that starts without a fork gets the same process, and has the same result, as with `node:child_process`.
+// Tests that a program started through posix_spawn, without a fork, gets the same environment and gives the same result
+// as with `node:child_process`.
 
 import assert from "node:assert/strict";
 import { subscribe } from "node:diagnostics_channel";
@@ -49,6 +50,7 @@ subscribe("child_process", () => {
   forks += 1;
 });
 
+/** Runs `observe` with forks and then without, and asserts that the results are equal. */
 async function assertSameWithoutFork(observe: () => Promise<unknown>): Promise<void> {
   useForklessSpawn(undefined);
   const initial = forks;

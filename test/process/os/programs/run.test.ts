@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
 
 const childEnvironment = { MARK: "n1" };
-const around = { signal: new AbortController().signal, childEnvironment };
-const sh = (script: string, options = {}, signal = around.signal) =>
+const context = { signal: new AbortController().signal, childEnvironment };
+const sh = (script: string, options = {}, signal = context.signal) =>
   runCommand("sh", ["-c", script], options, { signal, childEnvironment });
 
 test("output, input, environment, directory", async () => {
@@ -19,14 +19,14 @@ test("output, input, environment, directory", async () => {
       .stdout,
     "n1 p C /usr\n",
   );
-  assert.equal((await runCommand("printf", ["%s|", "a b", "$HOME", "*"], {}, around)).stdout, "a b|$HOME|*|");
+  assert.equal((await runCommand("printf", ["%s|", "a b", "$HOME", "*"], {}, context)).stdout, "a b|$HOME|*|");
 });
 
 test("without input a program reads EOF, and bash does not read its user's settings", async () => {
   const home = mkdtempSync(join(tmpdir(), "systole-run-"));
   try {
     writeFileSync(join(home, ".bashrc"), "echo settings\n");
-    const { stdout } = await runCommand("bash", ["-c", "cat; echo done"], { env: { HOME: home } }, around);
+    const { stdout } = await runCommand("bash", ["-c", "cat; echo done"], { env: { HOME: home } }, context);
     assert.equal(stdout, "done\n");
   } finally {
     rmSync(home, { recursive: true });
@@ -44,8 +44,11 @@ test("an unexpected exit code is an error that quotes stderr", async () => {
 });
 
 test("a program that cannot run reports the reason", async () => {
-  await assert.rejects(runCommand("no-such-program", [], {}, around), { code: "not-installed", message: /install it/ });
-  await assert.rejects(runCommand("/etc/passwd", [], {}, around), { code: "privileges", message: /EACCES/ });
+  await assert.rejects(runCommand("no-such-program", [], {}, context), {
+    code: "not-installed",
+    message: /install it/,
+  });
+  await assert.rejects(runCommand("/etc/passwd", [], {}, context), { code: "privileges", message: /EACCES/ });
   await assert.rejects(sh("true", { directory: "/no/such" }), { code: "arguments", message: /working directory/ });
 });
 
@@ -56,7 +59,7 @@ test("a missing program is reported as missing, also with a directory in PATH th
   mkdirSync(join(directory, "closed"), { mode: 0o600 });
   writeFileSync(join(directory, "not-executable"), "");
   // Root may search any directory.
-  const ordinary = process.getuid?.() === 0 ? { ...around, user: { uid: 65_534, gid: 65_534 } } : around;
+  const ordinary = process.getuid?.() === 0 ? { ...context, user: { uid: 65_534, gid: 65_534 } } : context;
   const env = { PATH: `${directory}/closed:${directory}` };
   await assert.rejects(runCommand("no-such-program", [], { env }, ordinary), { code: "not-installed" });
   await assert.rejects(runCommand("not-executable", [], { env }, ordinary), { code: "privileges" });
@@ -84,7 +87,7 @@ test("a script that its first line keeps from starting is explained, and no othe
   t.after(() => rmSync(directory, { recursive: true }));
   const run = (text: string) => {
     writeFileSync(join(directory, "script"), text, { mode: 0o755 });
-    return runCommand(join(directory, "script"), [], { allowFailure: true }, around);
+    return runCommand(join(directory, "script"), [], { allowFailure: true }, context);
   };
   writeFileSync(join(directory, "wrapper"), "#!/no/such/inner\n", { mode: 0o755 });
 

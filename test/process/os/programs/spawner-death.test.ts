@@ -1,5 +1,9 @@
 // Kills the spawner during the operations of a script and of a plugin. None may fail: a failed start bans its resource,
 // and a failed stop gets the node fenced.
+//
+// The spawner is the helper process that starts programs for a busy node. Both agents run one script, which logs its
+// action to `runsFile` and then waits for `goFile`. The provider "lab" is that script as an OCF agent, and "systole" is
+// a plugin that calls it.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -29,7 +33,7 @@ while [ ! -e ${goFile} ] && [ -d ${directory} ]; do sleep 0.05; done
   { mode: 0o755 },
 );
 
-// Like many agents, it takes any failure of its check for a negative answer.
+// Like many agents, the plugin takes any failure of its check for a negative answer.
 writeFileSync(
   join(directory, "waiting.ts"),
   `import { defineResourceAgent, Type } from "systole/sdk";
@@ -70,6 +74,7 @@ async function operate(provider: string, verb: AgentVerb): Promise<AgentOutcome>
   return "isStarting" in outcome ? await operate(provider, verb) : outcome;
 }
 
+/** Returns the exit code of the operation, and the actions for which the script has run. */
 async function killSpawnerDuring(t: TestContext, provider: string, verb: AgentVerb) {
   for (const file of [runsFile, goFile]) rmSync(file, { force: true });
   const spawner = await freshSpawner();
@@ -77,7 +82,8 @@ async function killSpawnerDuring(t: TestContext, provider: string, verb: AgentVe
 
   const outcome = operate(provider, verb);
   await eventually(() => existsSync(runsFile) && readFileSync(runsFile, "utf8") !== "", "the script runs", PATIENCE);
-  // Answers come in order, so a program of the spawner is reported by then.
+  // The spawner answers in order. After this round trip, it has reported the start of the script, if it made that
+  // start.
   await startedBy();
   await spawner.kill();
   writeFileSync(goFile, "");

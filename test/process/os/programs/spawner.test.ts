@@ -1,4 +1,5 @@
-// The spawner with real processes. Stopping it with SIGSTOP holds a start at a known point.
+// Tests the spawner, the helper process that starts programs and services for a busy node. This process has the role of
+// the node. `spawner.stop()` suspends the spawner with SIGSTOP, which holds a start at a known point.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -29,12 +30,17 @@ after(() => rmSync(root, { recursive: true, force: true }));
 
 const never = new AbortController().signal;
 setMaxListeners(0, never);
+/**
+ * The context of a program that goes to the spawner. With `forResource: undefined`, the node starts it, as it does a
+ * fence agent.
+ */
 const forResource = { signal: never, childEnvironment: {}, forResource: "r", isRepeatable: true };
 const sh = (script: string, context: Partial<RunContext> = {}, input?: string) =>
   runCommand("sh", ["-c", script], { allowFailure: true, ...(input && { input }) }, { ...forResource, ...context });
 const runs = (pid: number): boolean => processFacts(pid)?.ended === false;
 const until = <T>(condition: () => T | false | undefined | Promise<T | false | undefined>, what: string) =>
   eventually(condition, what, PATIENCE);
+/** The pids of the processes that have this argument. Tests make theirs unique, as the seconds of a `sleep`. */
 const withArgument = (word: string): number[] =>
   allPids().filter((pid) => procText(`${pid}/cmdline`)?.split("\0").includes(word));
 
@@ -209,7 +215,7 @@ test(
     const identity = await daemons.of("a").start("sleep", ["100"]);
     const seconds = `101.${process.pid}`;
     const program = assert.rejects(sh(`exec sleep ${seconds}`), { code: "generic", message: /spawner/ });
-    // Answers come in order, so the program is reported by then.
+    // The spawner answers in order. After this round trip, it has reported the start of `program`.
     await sh("true");
     await spawner.stop();
     const pending = daemons.of("b").start("sleep", ["100"]);

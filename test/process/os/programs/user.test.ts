@@ -7,29 +7,30 @@ import { runCommand } from "../../../../runtime/os/programs/run.ts";
 import { type Privileges, startWith } from "../../../../runtime/os/programs/user.ts";
 import { requires } from "../../../lab/requires.ts";
 
-const around = { signal: new AbortController().signal, childEnvironment: { MARK: "n1" } };
+const context = { signal: new AbortController().signal, childEnvironment: { MARK: "n1" } };
 const isRoot = process.getuid?.() === 0;
 const skip = requires("root", { "/usr/bin/setpriv": "util-linux", "/usr/bin/prlimit": "util-linux" });
 const start = { program: "id", args: [], directory: "/" };
+/** Builds a program's environment from these variables and PATH. */
 const same = (variables: Readonly<Record<string, string>>) => ({ PATH: process.env["PATH"] ?? "", ...variables });
 
 test("a program has the user, its groups and its variables, and keeps the node's mark", { skip }, async () => {
   const script = 'echo "$(id -un) $(id -gn) $(id -Gn) $HOME $USER $LOGNAME $MARK"';
-  const { stdout } = await runCommand("sh", ["-c", script], { user: "daemon" }, around);
+  const { stdout } = await runCommand("sh", ["-c", script], { user: "daemon" }, context);
   assert.match(stdout, /^daemon daemon daemon \/usr\/sbin daemon daemon n1\n$/);
 });
 
 test("a missing program is reported as not installed, for every user", { skip }, async () => {
   for (const program of ["no-such-program", "/no/such/program"])
-    await assert.rejects(runCommand(program, [], { user: "daemon" }, around), { code: "not-installed" });
-  await assert.rejects(runCommand("true", [], { user: "daemon", directory: "/no/such" }, around), {
+    await assert.rejects(runCommand(program, [], { user: "daemon" }, context), { code: "not-installed" });
+  await assert.rejects(runCommand("true", [], { user: "daemon", directory: "/no/such" }, context), {
     code: "arguments",
   });
 });
 
 test("an unknown or malformed user name is refused", async () => {
   for (const user of ["no-such-user", "root:x", "", "-x", "0", "daemon\nroot"])
-    await assert.rejects(runCommand("true", [], { user }, around), { code: "not-installed", message: /has no user/ });
+    await assert.rejects(runCommand("true", [], { user }, context), { code: "not-installed", message: /has no user/ });
 });
 
 test("a node that is not root runs nothing as another user", (t) => {

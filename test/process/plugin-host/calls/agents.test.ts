@@ -1,5 +1,8 @@
 // Tests that a resource is stopped with the parameters that started it: after a change, after deletion, and in the
 // node's next incarnation.
+//
+// The service of these agents is a file: it runs while the parameter `file` exists. "other" is a second agent like
+// "marker", and "fluid" can also reload.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +17,7 @@ const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-agents-")));
 const hosts: PluginHost[] = [];
 const logged: string[] = [];
 after(async () => {
-  for (const life of hosts) await life.close({ stopDaemons: true });
+  for (const opened of hosts) await opened.close({ stopDaemons: true });
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -76,8 +79,9 @@ writeFileSync(join(folder, "fluid.ts"), marker("fluid").replace("promotion: {", 
 
 const PLUGINS = ["./marker.ts", "./other.ts", "./fluid.ts"];
 
+/** A new plugin host on the same state directory, as after a restart of the node. */
 function newIncarnation(stateDirectory = join(folder, "state"), plugins = PLUGINS): PluginHost {
-  const life = createPluginHost({
+  const created = createPluginHost({
     nodeName: "n1",
     stateDirectory,
     plugins,
@@ -88,8 +92,8 @@ function newIncarnation(stateDirectory = join(folder, "state"), plugins = PLUGIN
     onEvent: () => undefined,
     onAttribute: () => undefined,
   });
-  hosts.push(life);
-  return life;
+  hosts.push(created);
+  return created;
 }
 
 let host = newIncarnation();
@@ -111,6 +115,7 @@ function call(verb: AgentVerb, id: string, parameters: Parameters, type = "marke
   });
 }
 
+/** Runs a monitor, and returns "STATE" or "STATE: REASON". */
 async function stateOf(id: string, parameters: Parameters, type?: string): Promise<string> {
   const outcome = await call("monitor", id, parameters, type);
   assert.equal(outcome.outcome, "state", JSON.stringify(outcome));
@@ -272,6 +277,8 @@ test("a running resource whose code is gone does not count as stopped until the 
   assert.deepEqual(await call("start", "left", parameters), done);
   assert.equal(await stateOf("left", parameters), "running");
   rmSync(join(directory, "plugins/agreed"), { recursive: true });
+
+  // The OCF code 190 is "degraded", which counts as running.
   assert.equal(await codeAfterRestart("left"), 190);
   assert.equal(await codeAfterRestart("left", "stop"), "generic");
   assert.equal(await codeAfterRestart("never-started"), "not-installed");

@@ -100,6 +100,7 @@ function call({ timeoutMs = 120_000, check, ...sink }: Given): Promise<AlertOutc
   return host.call("alert", { id: nextId, sink: whole, timeoutMs, ...what });
 }
 
+/** Calls the sink MISBEHAVING. `does` selects its behaviour. */
 const wicked = (does: string, more: Given = {}) => call({ ...more, parameters: { does } });
 
 test("a sandboxed sink delivers only to its granted recipient", async () => {

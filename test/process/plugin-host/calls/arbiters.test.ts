@@ -60,6 +60,7 @@ function open(arbiter: ArbiterSetting | undefined): PluginHost {
 const READ: ArbiterCall = { verb: "read" };
 const call = (host: PluginHost, request: ArbiterCall, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
   host.call("arbiter", { ...request, id: "1", timeoutMs });
+/** Calls the arbiter MISBEHAVING. `does` is "hang", "throw", or the JSON that the arbiter returns. */
 const callArbiter = (does: string, request: ArbiterCall = READ, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
   call(open({ plugin: "wicked", parameters: { does } }), request, timeoutMs);
 

@@ -1,4 +1,6 @@
 // Tests the plugin host with a single-session BMC that a plugin and a fence agent share across several devices.
+//
+// The BMC is an HTTP server that responds only when the test says so. Each request is a session.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -81,10 +83,12 @@ function call(device: DeviceCall["device"], what: Pick<DeviceCall, "verb" | "wan
   return host.call("fence-device", { id: lastId, device, target: "127.0.0.1", timeoutMs: 120_000, ...what });
 }
 
+/** Waits until exactly these requests are open. */
 async function only(...open: string[]): Promise<void> {
   await eventually(() => `${[...sessions.values()]}` === `${open}`, `the BMC has the sessions [${open}]`);
 }
 
+/** Waits until this is the only open request, and responds to it. */
 async function answer(what: string): Promise<void> {
   await only(what);
   for (const response of [...sessions.keys()]) response.end();

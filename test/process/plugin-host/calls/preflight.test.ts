@@ -1,5 +1,8 @@
 // Preflight checks by the real plugin host: those without agent code, plugins in the sandbox, bundled agents with their
 // programs, and installed agents.
+//
+// A preflight check says whether a resource could start on this node. The agent "told" does what its parameter `does`
+// says, and "silent" has no check.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -87,12 +90,16 @@ after(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
+/** Runs the preflight check of a plugin, or of the OCF script "PROVIDER:TYPE". */
 function find(agent: string, parameters: Record<string, string> = {}, more = {}) {
   const [type = "", provider = "systole"] = agent.split(":").reverse();
   return host.preflight({ resource: { id: "r", class: "ocf", provider, type }, parameters, meta: {}, ...more });
 }
 
-/** "ready", "needs start", "unknown", or the cause and the path of "not ready". */
+/**
+ * "ready", "needs start" or "unknown". For a node that is not ready: the kind of thing that it lacks, and the path.
+ * "local" is something that no resource could supply, and "any" means that no kind is given.
+ */
 function summary(result): string {
   if (result === "ready") return result;
   if (result.needsStart) return "needs start";
@@ -191,6 +198,7 @@ test("ip-address and filesystem: interface and device", { skip: requires({ ip: "
   assert.equal(await mount("tmpfs", { type: "tmpfs", directory: "/proc" }), "file /proc");
 });
 
+/** Runs `perform` while a port is in use. Returns that port, which is free by then. */
 async function withTakenPort(perform: (port: number) => Promise<void>): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -1,5 +1,8 @@
 // What replicated agents need of the plugin host, through the sandbox: reports, the record, rechecks, vetoes, actions
 // and exclusivity.
+//
+// The agent's monitor returns the JSON in its parameter `says`. The record is a value that all instances of a resource
+// share; the fake cluster has no quorum for the resource "minority".
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,6 @@
 // How the paths and the report that a plugin in the sandbox returns are checked.
+//
+// The agent's `paths` returns the JSON in its parameter `input`. With the input 0, it tries to write its state.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

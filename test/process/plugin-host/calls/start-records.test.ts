@@ -1,4 +1,7 @@
-// Tests on the real plugin host what a start record pins, and what happens when an agent cannot be called.
+// Tests start records on the real plugin host. A start record says with which agent and parameters a resource was
+// started, and pins that code and those secrets. Also tests what happens when an agent cannot be called.
+//
+// Results are OCF exit codes: 0 success, 5 not installed, 7 not running.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -31,7 +34,10 @@ import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { eventually } from "../../../eventually.ts";
 
-/** Runs `sleep`. It writes the pid to `file`, and after a stop its version and whether it may run a program. */
+/**
+ * A plugin that runs `sleep`. Its start writes the pid to `file`, and its stop writes the plugin's version and whether
+ * it may run a program.
+ */
 const plugin = (version: string) => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "app", summary: "Sleeps", parameters: Type.Object({ file: Type.String() }),
@@ -46,12 +52,16 @@ export default defineResourceAgent({
   },
 });`;
 
-/** With a wrong password, it runs the parameter `refusal`. */
+/** An OCF script whose service is a file. With a password other than "kiwi", it first runs the parameter `refusal`. */
 const SCRIPT = `#!/bin/sh
 [ "\${OCF_RESKEY_password-kiwi}" = kiwi ] || eval "$OCF_RESKEY_refusal"
 case $1 in start) : >$OCF_RESKEY_file ;; stop) rm -f $OCF_RESKEY_file ;; monitor) [ -e $OCF_RESKEY_file ] || exit 7 ;; esac
 `;
 
+/**
+ * One node with the resource `app`. Its agent is SCRIPT for the provider "lab", and the plugin for "systole". `restart`
+ * starts the plugin host, or restarts it.
+ */
 function openSite(t: TestContext, provider: "systole" | "lab") {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-records-")));
   const at = (path: string) => join(directory, path);
@@ -89,7 +99,7 @@ function openSite(t: TestContext, provider: "systole" | "lab") {
 
   const parameters: Record<string, string> = { file: at("file") };
   const resource = { id: "app", class: "ocf", provider, type: "app" };
-  /** The exit code, or "retried". */
+  /** The exit code, or "retried" if the agent could not be called. */
   const call = async (verb: AgentCall["verb"], timeoutMs = 120_000) => {
     assert.ok(host);
     const outcome = await host.call("resource-agent", {

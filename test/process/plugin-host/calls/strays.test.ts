@@ -1,4 +1,7 @@
 // The search for stray copies by the real plugin host: what counts as one, and that the search leaves no trace.
+//
+// A stray copy is a service that runs where the cluster has it stopped. The scope of a search is "light" (wakes no idle
+// agent without a sign of the service), "full" (asks plugins and units) or "scripts" (also asks scripts).
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -11,8 +14,10 @@ import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { eventually } from "../../../eventually.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-strays-"));
+/** The attributes and rechecks that agents have requested. A search must drop them. */
 const changes: string[] = [];
 
+/** An agent whose monitor tries to write, and returns the state that the parameter `does` names. */
 const plugin = (
   name: string,
   more = "",

@@ -1,4 +1,5 @@
-// The watches of real processes: what counts as an event, and how events back off.
+// Tests watches, which turn an event such as the exit of a process into an early monitor: what counts as an event, and
+// how events back off.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -9,6 +10,7 @@ import { Watches } from "../../../../runtime/plugin-host/calls/watches.ts";
 import { parseWatches } from "../../../../sdk/watch.ts";
 import { eventually } from "../../../eventually.ts";
 
+/** `delaysMs` records the delay of each requested monitor. `follow` starts a process, and watches it for "web". */
 function open(t) {
   const delaysMs: number[] = [];
   const clock = { nowMs: 0 };

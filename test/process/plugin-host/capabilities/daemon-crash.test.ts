@@ -22,6 +22,7 @@ function sleepers(seconds: string): number {
   return stdout.split("\n").filter((line) => line !== "").length;
 }
 
+/** The moments of the crash. The index is the number of state writes after which dying-host.ts kills itself. */
 const STEPS = ["before anything", "between starting it and writing down who it is", "after all"];
 
 describe("a node that dies", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {

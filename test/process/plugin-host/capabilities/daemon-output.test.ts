@@ -1,5 +1,7 @@
 // Tests that daemon output cannot fill a disk, whether it goes to the host's file, a renamed or deleted file, or one
 // that the operator chose.
+//
+// `named` is true for a file that the operator chose.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -45,6 +47,8 @@ test("a file of the host is truncated to its tail", async () => {
 test("a file that the operator chose is truncated when the disk is nearly full", async () => {
   const path = longFile("named", 65);
   const printed = { path, pid: 0, named: true };
+
+  // The second argument gives the free share of the disk.
   assert.ok(((await truncateOutput(printed, async () => 0.5)) ?? 0) > 65 * MEBIBYTE);
   assert.ok(((await truncateOutput(printed, async () => 0.05)) ?? MEBIBYTE) < MEBIBYTE);
 });

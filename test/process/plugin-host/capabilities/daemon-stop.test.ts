@@ -10,7 +10,10 @@ import { openInstanceDeps } from "../../../../runtime/plugin-host/host.ts";
 import { eventually } from "../../../eventually.ts";
 import { requires } from "../../../lab/requires.ts";
 
-/** At its first SIGTERM, it holds a new file for this many seconds without writing. */
+/**
+ * A daemon that saves at its first SIGTERM: it holds `snapshot` open for this many seconds without writing, then
+ * creates `saved`.
+ */
 const saver = (directory: string, seconds: number) => `#!/bin/sh
 cd ${directory}
 trap 'trap "" TERM; exec 5>snapshot; sleep ${seconds}; : >saved; exit' TERM

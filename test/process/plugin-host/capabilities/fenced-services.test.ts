@@ -95,9 +95,9 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
       try {
         await once(node.stdout, "data");
         await eventually(() => answers(port), "the service answers");
-        const fellows = processesOfSameNode(node.pid ?? 0);
+        const nodeProcesses = processesOfSameNode(node.pid ?? 0);
         assert.ok(
-          fellows.some(({ session, pid, parent }) => session === pid && parent !== node.pid),
+          nodeProcesses.some(({ session, pid, parent }) => session === pid && parent !== node.pid),
           "one is hidden",
         );
         node.kill("SIGKILL");
@@ -106,7 +106,7 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
         await device.off();
         assert.equal(await device.power(), "off");
         assert.equal(await answers(port), false);
-        const left = fellows.filter(({ pid, startTicks }) => lives({ pid, startTicks, bootId: bootId() ?? "" }));
+        const left = nodeProcesses.filter(({ pid, startTicks }) => lives({ pid, startTicks, bootId: bootId() ?? "" }));
         assert.deepEqual(left, []);
       } finally {
         node.kill("SIGKILL");

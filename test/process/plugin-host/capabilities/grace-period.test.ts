@@ -14,7 +14,10 @@ import { eventually } from "../../../eventually.ts";
 const skip = process.platform === "linux" ? false : "missing: Linux (/proc)";
 const TIMEOUT_SECONDS = 100;
 
-/** A shell that holds its log open, and runs the commands that it is given. */
+/**
+ * Begins the grace period of a daemon, played by a shell that `run` gives commands to. Its descriptor 3 is its log, and
+ * 4 a data file. `isKilledAt` sets the clock, and says whether the grace period is over.
+ */
 async function stopping(t: TestContext, graceMs?: number) {
   const directory = mkdtempSync(join(tmpdir(), "systole-grace-"));
   const shell = spawn("sh", [], { cwd: directory, stdio: ["pipe", "pipe", "inherit"] });

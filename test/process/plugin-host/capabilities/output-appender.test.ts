@@ -11,6 +11,8 @@ test("a disk that hangs gets one call, and is waited for at most once", async (t
   t.after(() => clearInterval(alive));
   let calls = 0;
   const callHelper = () => new Promise<never>(() => (calls += 1));
+
+  // Send every file call to a helper that never responds.
   isolateForeignFiles({ mounts: { foreignMountOf: () => 1 }, callHelper });
 
   const appender = new OutputAppender("/hung");

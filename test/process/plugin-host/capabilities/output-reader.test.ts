@@ -45,7 +45,7 @@ const TAIL: PageRequest = {
   redact: same,
 };
 
-/** Resolves to how it has ended. */
+/** Runs the script as a daemon until it exits, and resolves to the description of its end. */
 async function runOnce(instance: string, script: string, options: DaemonOptions = {}, clean = same): Promise<string> {
   const daemon = daemons.of(instance, new AbortController().signal, clean);
   await daemon.start("sh", ["-c", script], options);

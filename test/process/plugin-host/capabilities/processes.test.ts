@@ -1,4 +1,8 @@
 // What a strict plugin in the sandbox learns about real processes, and which it may stop.
+//
+// A copy is a process that runs the same service as a resource. `act("find", [program, args, addresses, options])`
+// returns `[pid, startedBy, match]` for each candidate, and "end" tries to stop the first. The matches "command" and
+// "program" are proven copies, "possible" is unproven, and "address" only occupies an address (`DaemonCopy`).
 
 import assert from "node:assert/strict";
 import { type ChildProcess, type SpawnOptionsWithoutStdio, spawn } from "node:child_process";
@@ -73,7 +77,7 @@ function callWith(input: unknown, id = "first") {
   };
 }
 
-/** The action's result, or the code of its error. */
+/** Runs an action of the plugin with these arguments. Returns its result, or the code of its error. */
 async function act(action: string, input: unknown[], resource?: string, meta = {}): Promise<unknown> {
   const outcome = await host.call("resource-agent", {
     ...callWith(input, resource),
@@ -84,7 +88,7 @@ async function act(action: string, input: unknown[], resource?: string, meta = {
   return outcome.outcome === "error" ? outcome.code : outcome;
 }
 
-/** Waits for its first output. */
+/** Starts a process outside the cluster. Resolves with its pid, and the first number that it prints. */
 async function startByHand(program: string, args: string[], options: SpawnOptionsWithoutStdio = {}) {
   const child = spawn(program, args, options);
   children.push(child);
@@ -351,6 +355,8 @@ test("a configuration file is resolved as its server does", async () => {
   const home = dirname(file);
   const nginx = { option: "-c", prefixOption: "-p" };
   const haproxy = { option: "-f", directoryOption: "-C", extension: ".cfg" };
+
+  // The server's options, its working directory, its arguments, and the expected match.
   const cases = [
     [nginx, home, "-p /srv -c site.cfg", undefined],
     [nginx, home, "-c site.cfg", undefined],

@@ -26,6 +26,7 @@ function callsWith(permissions: Permissions) {
 
 const calls = callsWith(EVERYTHING);
 
+/** Creates a directory with the file `secret` and a `link` to it. Returns a function that gives paths in it. */
 function prepare(t: TestContext): (name: string) => string {
   const directory = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "system-calls-")));
   t.after(() => fs.rmSync(directory, { recursive: true }));
@@ -62,6 +63,8 @@ test("ranges, names, sizes and real paths", async (t) => {
   fs.symlinkSync("far/away", at("dangling"));
   assert.equal(await calls.realPath(at("dangling/file")), at("far/away/file"));
   assert.deepEqual(await calls.listNames(at(".")), ["dangling", "link", "secret"]);
+
+  // The directory, the file's 10 bytes, and the target names of the two links.
   assert.equal((await calls.treeSize(at(".")))?.sizeBytes, fs.statSync(at(".")).size + 10 + 6 + 8);
 
   execFileSync("mkfifo", [at("fifo")]);
@@ -126,7 +129,7 @@ test("calls on a hung share time out, pile nothing up, and delay no other", { sk
   assert.ok((await calls.freeBytes("/")) > 0);
   await eventually(() => helperCount() === helpers, "the helpers that hung are gone");
 
-  // The second has no timeout, so it would hang if it were made.
+  // The second probe has no timeout, so it would hang if it were made.
   await assert.rejects(calls.probeWrites([share], { timeoutMs: 100 }), timedOut);
   await assert.rejects(calls.probeWrites([share]), timedOut);
 
@@ -135,10 +138,12 @@ test("calls on a hung share time out, pile nothing up, and delay no other", { sk
   assert.match(late[0]?.systemCode ?? "", /ECONNABORTED|ENOTCONN/);
 });
 
-// Last, because this process stays a node.
+// This test comes last, because `isolateForeignFiles` makes this process behave as a node for good.
 test("a node looks a path up itself only on its own file systems, and for no user", { skip: NOT_ROOT }, async (t) => {
   const at = prepare(t);
   for (const name of ["own", "foreign"]) fs.symlinkSync("/proc/self", at(name));
+
+  // /proc/self resolves to the process that makes the call: this one, or a helper.
   const isMadeHere = async (path: string, options = {}) =>
     (await calls.realPath(path, options)) === `/proc/${process.pid}`;
   const statusByHelper = await calls.status(at("link"));

@@ -19,11 +19,12 @@ const skip = requires("root");
 const NOBODY_ID = 65_534;
 const asUser = { user: "nobody" };
 
-/** The calls of one operation. */
+/** The system calls of one operation, with everything granted. */
 function operation(signal = new AbortController().signal): SystemCalls {
   return grantedSystemCalls({ check() {}, allows: () => true, isParameterHost: () => false }, signal);
 }
 
+/** Creates a directory of the user nobody. `sh` runs a script there as that user, and `at` gives paths in it. */
 function prepare(t: TestContext) {
   const directory = fs.mkdtempSync(join(tmpdir(), "system-changes-"));
   t.after(() => execFileSync("rm", ["-rf", directory]));

@@ -67,7 +67,7 @@ function pluginFile(api: number): string {
   return `./${file}`;
 }
 
-/** A host with this table and plugins of these versions in its configuration. */
+/** A host that supports the API versions `apis`, and has a plugin for each of `versions` in its configuration. */
 function open(
   t: { after(work: () => Promise<void>): void },
   apis: readonly number[],

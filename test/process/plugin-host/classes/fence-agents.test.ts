@@ -18,7 +18,7 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 const agents = new FenceAgents([join(directory, "missing"), programs], "n1");
 const { signal } = new AbortController();
 
-/** Installs an agent that takes a plug and runs `rest` for every action. */
+/** Installs an agent with the metadata `about`. For any other action, it saves its input and runs the script `rest`. */
 function install(type: string, rest: string, about = `<parameter name="plug"/><action name="reboot"/>`): void {
   const path = join(programs, type);
   const metadata = `<resource-agent name="${type}">${about}</resource-agent>`;
@@ -81,11 +81,12 @@ test("a failure is reported with the agent's output, without passwords", async (
   assert.deepEqual(await call("fence_bad", "setPower", { passwd: "hush" }), { outcome: "error", reason });
 });
 
-/** As in the metadata of fence_scsi and fence_brocade. */
+/** The metadata of an agent that cuts nodes off from storage, as fence_scsi and fence_brocade do. */
 const CUTTING = `<parameter name="plug"/><action name="on" automatic="1"/><action name="off"/><action name="status"/><action name="monitor"/>`;
+/** Parameters that declare a storage device. The calling node n1 has plug 1, and the target n3 has plug 3. */
 const KNOWN = { provides: "unfencing", pcmk_host_map: "n1:plug\\ 1;n3:plug\\ 3" };
 
-/** Only the nodes with these plugs may use the storage. */
+/** Installs fence_disk, for which only the nodes with these plugs may use the storage. */
 function installStorage(...letIn: readonly string[]): void {
   const cases = letIn.map((plug) => `*"plug=${plug}"*) echo "Status: ON"; exit 0 ;;`).join(" ");
   const status = `case $input in ${cases} *) echo "Status: OFF"; exit 2 ;; esac`;

@@ -26,6 +26,7 @@ import { scriptCalls } from "./script-calls.ts";
 const directory = mkdtempSync(join(tmpdir(), "systole-scripts-"));
 const agents = join(directory, "resource.d");
 mkdirSync(join(agents, "lab"), { recursive: true });
+/** Processes to kill after the tests. */
 const left: number[] = [];
 after(() => {
   for (const pid of left) process.kill(pid, "SIGKILL");
@@ -45,6 +46,7 @@ function newIncarnation(): AgentCalls {
   });
 }
 
+/** Installs the agent ocf:lab:TYPE, which runs `body` for every action but meta-data. */
 function install(type: string, body: string, metadata = ""): void {
   const path = join(agents, "lab", type);
   const about = `<resource-agent name="${type}"><version>1.1</version>${metadata}</resource-agent>`;
@@ -149,6 +151,7 @@ test("a probe finds a resource that was started with other parameters, and names
   const secret = join(directory, "secret");
   writeFileSync(secret, "one");
   const parameters = { ip: "1", key: `secret:file:${secret}` };
+  /** Returns the monitor's exit code, and the outdated parameters with which the service runs, if any. */
   const probe = async (more: Partial<AgentCall>, node = newIncarnation()) => {
     const outcome = await call(node, callOf("address", "monitor", more));
     return ["code" in outcome && outcome.code, outcome.outdated];

@@ -1,4 +1,6 @@
 // Tests init scripts and systemd units, with stub programs.
+//
+// Results are OCF exit codes: 0 success or running, 1 failed, 5 not installed, 7 not running.
 
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -23,7 +25,10 @@ function program(path: string, body: string): void {
   chmodSync(path, 0o755);
 }
 
-/** A systemctl whose unit is in this state, until a start or a stop. `first`: a branch that precedes the others. */
+/**
+ * Installs a fake systemctl whose unit is in this state until a start or a stop. `first` is a branch of its `case` that
+ * overrides the others.
+ */
 function fakeUnit(state: string, first = "none) :"): void {
   const file = join(directory, "unit-state");
   const show = `for name; do :; done; printf "ActiveState=$(cat ${file})\\nId=$name\\n"`;
@@ -106,6 +111,8 @@ test("systemd is not queried while a unit's main process is alive", async () => 
 test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
   const dropIn = join(paths.runtimeDirectory, "db.service.d", "zz-systole.conf");
   fakeUnit("inactive");
+
+  // Log each command with the number of settings that the drop-in has at that moment.
   const log = `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${directory}/order`;
   program(paths.systemctl, `${log}\n${readFileSync(paths.systemctl, "utf8")}`);
   await callService("systemd", "db", "start");

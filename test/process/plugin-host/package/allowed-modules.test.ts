@@ -8,6 +8,8 @@ import { describeInSandbox } from "../../../../runtime/plugin-host/sandbox/descr
 test("every module of the allow-list can be imported and used in the sandbox", async () => {
   const names = [...ALLOWED_MODULES];
   const imports = names.map((name, at) => `import * as m${at} from "node:${name}";`).join("\n");
+
+  // The plugin's summary lists any module without exports, and then the results of two real calls.
   const empty = names.map((name, at) => `Object.keys(m${at}).length === 0 ? "${name} " : ""`).join(" + ");
   const crypto = `m${names.indexOf("crypto")}.createHash("sha1").update("a").digest("hex")`;
   const path = `m${names.indexOf("path")}.join("a", "b")`;

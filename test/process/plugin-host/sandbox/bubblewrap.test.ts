@@ -16,6 +16,7 @@ const { command, problem } = await bubblewrapFor("/bin/bash", 65534);
 const script = "echo $UID; test -e /etc/passwd || echo confined";
 process.stdout.write(problem ?? execFileSync(command[0], [...command.slice(1), "-c", script], { env: {} }));`;
 
+/** Runs a probe in the sandbox while bubblewrap refuses the options that match this shell pattern. */
 function outputWhenRefusing(options) {
   const wrapper = `#!/bin/sh\nfor word; do case $word in ${options}) echo refused >&2; exit 1;; esac; done; exec /mnt/bwrap "$@"`;
   const script = `mount -t tmpfs -o mode=755 lab /mnt; cp /usr/bin/bwrap /mnt

@@ -86,7 +86,7 @@ function isWritable(root: string): boolean {
 }
 
 const groupsIn = (root: string): string[] => readdirSync(root).filter((name) => name.startsWith("systole-"));
-const bare = hierarchies().find(({ bounds }) => !bounds.includes("memory"));
+const withoutMemory = hierarchies().find(({ bounds }) => !bounds.includes("memory"));
 const real = hierarchies().find(
   ({ root, bounds }) => bounds.includes("memory") && bounds.includes("pids") && isWritable(root),
 );
@@ -94,9 +94,9 @@ const found = hierarchies().map(({ root, bounds }) => `${root} (${bounds.join(",
 const noReal = `not on this kernel: no hierarchy of control groups, version 2, that this user may write to bounds memory and pids; there is ${found.join(", ") || "none at all"}`;
 
 test("a real hierarchy without a memory controller is left unchanged", {
-  skip: bare === undefined ? "not on this kernel: every hierarchy bounds memory" : false,
+  skip: withoutMemory === undefined ? "not on this kernel: every hierarchy bounds memory" : false,
 }, () => {
-  const root = bare?.root ?? "";
+  const root = withoutMemory?.root ?? "";
   const before = groupsIn(root);
   assert.equal(confine([process.pid], 128, root), undefined);
   assert.deepEqual(groupsIn(root), before);
@@ -109,7 +109,7 @@ const TAKE = `process.stdin.once("data", () => {
   process.exit(0);
 });`;
 
-/** Runs a process that allocates memory. Returns its output and how it ended. */
+/** Runs a process that allocates memory after `around` has been given its pid. Returns its output and how it ended. */
 async function taking(
   around: (pid: number) => void,
 ): Promise<{ readonly said: string; readonly signal: NodeJS.Signals | null }> {

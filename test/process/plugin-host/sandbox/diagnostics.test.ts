@@ -14,7 +14,7 @@ import { eventually } from "../../../eventually.ts";
 const directory = mkdtempSync(join(tmpdir(), "systole-diagnostics-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-/** `console` escapes it differently from JSON. */
+/** A secret that `console` and JSON escape differently. */
 const SECRET = 'hush"hush\\hush';
 
 const AGENT = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
@@ -52,6 +52,7 @@ for (const [file, text] of Object.entries({
   writeFileSync(join(directory, file), text);
 }
 
+/** A bundle without the standard APIs, which throws from every kind of callback. */
 const OLD_BUNDLE = `import { EventEmitter } from "node:events";
 const fail = (text) => () => { throw new Error(text); };
 setTimeout(fail("in a timer"));

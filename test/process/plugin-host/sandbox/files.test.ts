@@ -1,4 +1,8 @@
 // `ctx.fs` through the real sandbox, with real files, links and FIFOs.
+//
+// `plugin.add` defines a scenario that runs inside the sandbox, and returns a function that calls it. `outcome` gives
+// "ok", an error code, or "denied" with the missing permission (scenarios.ts). The plugin may read and write `open`,
+// only write `blind`, read parts of `some`, and not use `closed`.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -99,6 +103,7 @@ const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
 });
 
 test("system calls", LIMIT, async () => {
+  // In the order of the scenario. The file contains "secret", which has 6 bytes.
   assert.deepEqual(await systemCalls({ directory: prepare().directory }), [6, 6, true, true, true, "fifo", "re", []]);
 });
 

@@ -1,4 +1,5 @@
-// Real sandboxes in virtual time: an idle agent's exits, and is back before a resource needs it.
+// Tests with real sandboxes in virtual time that the process of an idle agent exits, and is back before a resource
+// needs it. `host.expectResources()` is the warning that resources may soon start on this node.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";

@@ -1,4 +1,6 @@
 // Tests that a node's next incarnation kills the guests of a killed node, and nothing else.
+//
+// A guest is the process that runs a plugin. It is recognised by its working directory and its heap option.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

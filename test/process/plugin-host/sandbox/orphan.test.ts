@@ -31,6 +31,7 @@ function runs(pid: number): boolean {
   }
 }
 
+// With bubblewrap, and without.
 for (const wall of ["wall", "no wall"]) {
   const missing = wall === "wall" && requires({ "/usr/bin/bwrap": "bubblewrap" });
   test(`a host that is killed takes its plugins with it (${wall})`, { timeout: 600_000, skip: missing }, async () => {

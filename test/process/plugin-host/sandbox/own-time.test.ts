@@ -1,4 +1,5 @@
-// Tests the accounting of a guest's time on a machine that may be busy.
+// Tests timeouts in the own time of a guest (a plugin's process): the time in which it uses a CPU or is idle, but not
+// the time in which it waits for a CPU. The guest is polled every 100 ms, for at most 60 s.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

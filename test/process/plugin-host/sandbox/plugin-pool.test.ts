@@ -15,6 +15,7 @@ const LIMIT = { timeout: 600_000 };
 const directory = mkdtempSync(join(tmpdir(), "systole-residents-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
+/** An agent whose monitor misbehaves as its parameter `does` says. */
 const WORST = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
 const kept = [];
 export default defineResourceAgent({
@@ -47,6 +48,7 @@ export default defineResourceAgent({
   async start() {}, async stop() {},
 });`;
 
+/** A plugin that allocates memory while it loads. */
 const GREEDY = `const kept = [];
 for (const end = Date.now() + 60_000; Date.now() < end; ) kept.push(new Uint8Array(1 << 24).fill(7));
 export default kept;`;
@@ -93,18 +95,19 @@ class Harness {
     assert.deepEqual(await this.monitor("", 120_000, type), { outcome: "state", state: "running" });
   }
 
+  /** The text of the last event about the end of a plugin's process. */
   lastEnd(): string {
     return this.events.filter(({ code }) => code === "plugin-ended").at(-1)?.text ?? "";
   }
 }
 
-/** This test's guest processes, found by working directory. */
+/** The pids of the guests (plugin processes): the children of this process that have a heap limit. */
 function guests(): number[] {
   return readdirSync("/proc")
     .filter((entry) => /^\d+$/.test(entry))
     .filter((pid) => {
       try {
-        return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("--max-old-space-size") && standsHere(pid);
+        return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("--max-old-space-size") && isOwnChild(pid);
       } catch {
         return false;
       }
@@ -112,7 +115,7 @@ function guests(): number[] {
     .map(Number);
 }
 
-function standsHere(pid: string): boolean {
+function isOwnChild(pid: string): boolean {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   return stat.split(") ")[1]?.split(" ")[1] === `${process.pid}`;
 }
@@ -176,13 +179,13 @@ for (const [title, name, sandbox] of [
     });
 
     test("invalid results are an error of the plugin, which keeps running", LIMIT, async () => {
-      const pid = guests().length;
+      const guestCount = guests().length;
       for (const does of ["circle", "nothing", "deep", "recurse"]) {
         const { outcome } = await harness.monitor(does);
         assert.ok(outcome === "error" || outcome === "unknown", `${does}: ${outcome}`);
       }
       await harness.works();
-      assert.equal(guests().length, pid);
+      assert.equal(guests().length, guestCount);
     });
 
     test("an unhandled rejection and console output are logged", LIMIT, async () => {

@@ -13,7 +13,10 @@ import { requires } from "../../../lab/requires.ts";
 const ROOT = dirname(fileURLToPath(new URL("../../../../package.json", import.meta.url)));
 const SETPRIV = "/usr/bin/setpriv";
 
-/** Starts a guest that prints its identity, and describes how it was started. */
+/**
+ * Starts a guest (a plugin's process). Prints its uids, gids, groups, effective and permitted capabilities, NoNewPrivs,
+ * and how it was started.
+ */
 const PROGRAM = `
 import { guestProgram } from "./runtime/plugin-host/sandbox/program.ts";
 import { GuestChild } from "./runtime/plugin-host/sandbox/child.ts";
@@ -51,6 +54,7 @@ async function guestWhere(change: string): Promise<string[]> {
 }
 
 const skip = requires("root", { [SETPRIV]: "util-linux" });
+/** The first five of those values for the user nobody: no groups and no capabilities. */
 const NOBODY = ["65534 65534 65534 65534", "65534 65534 65534 65534", "", "0000000000000000", "0000000000000000"];
 
 test("with setpriv", { skip }, async () => {

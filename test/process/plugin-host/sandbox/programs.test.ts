@@ -1,4 +1,7 @@
 // `ctx.spawn` and `ctx.shell` through the real sandbox, with real programs.
+//
+// `plugin.add` defines a scenario that runs inside the sandbox, and returns a function that calls it. `outcome` gives
+// "ok", an error code, or "denied" with the missing permission (scenarios.ts).
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

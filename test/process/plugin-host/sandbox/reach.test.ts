@@ -19,6 +19,7 @@ import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/ty
 const LIMIT = { timeout: 600_000 };
 const directory = mkdtempSync(join(tmpdir(), "systole-reach-"));
 
+/** An agent whose monitor does what the parameter `does` says, and returns the result as the reason of a failure. */
 const REACHER = `import { defineResourceAgent, Type } from "systole/sdk";
 const text = new TextDecoder();
 const bytes = (written: string) => new TextEncoder().encode(written);
@@ -202,12 +203,12 @@ test("a datagram round trip", LIMIT, async () => {
 });
 
 test("DES matches OpenSSL", LIMIT, async () => {
-  const [closed = "", ...opened] = (await resultOf("cipher", {})).split(" ");
-  assert.equal(opened.join(" "), "sixteen bytes ok");
+  const [encrypted = "", ...decrypted] = (await resultOf("cipher", {})).split(" ");
+  assert.equal(decrypted.join(" "), "sixteen bytes ok");
   const key = Buffer.from("12345678");
-  const one = createDecipheriv("des-ede3-cbc", Buffer.concat([key, key, key]), key).setAutoPadding(false);
-  const bytes = Buffer.from(closed.split(",").map(Number));
-  assert.equal(Buffer.concat([one.update(bytes), one.final()]).toString(), "sixteen bytes ok");
+  const decipher = createDecipheriv("des-ede3-cbc", Buffer.concat([key, key, key]), key).setAutoPadding(false);
+  const bytes = Buffer.from(encrypted.split(",").map(Number));
+  assert.equal(Buffer.concat([decipher.update(bytes), decipher.final()]).toString(), "sixteen bytes ok");
 });
 
 test("a granted attribute is set and cleared; one that controls the cluster is denied", LIMIT, async () => {

@@ -1,4 +1,5 @@
-// Tests misbehaving guests: any protocol violation terminates only that guest, with a clause that names the violation.
+// Tests guests (plugin processes) that misbehave. Any protocol violation terminates only that guest, with a reason that
+// names the violation.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -65,7 +66,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
   };
 }
 
-/** A deferred message. */
+/** A promise of a text, with the function that resolves it. */
 function deferredMessage(): { readonly promise: Promise<string>; readonly resolve: (text: string) => void } {
   let resolve: (text: string) => void = () => undefined;
   const promise = new Promise<string>((settle) => {
@@ -283,7 +284,7 @@ test("a guest is not read while its pending requests exceed a few MiB", LIMIT, a
       },
     };
     const called = session.call(CALL, waiting);
-    // Nothing more is read until a response is sent, so a turn without input is followed by a response.
+    // At the limit, the host reads nothing until a response is sent. So answer one request whenever none has arrived.
     const answering = (async () => {
       for (let known = -1; !quiet.signal.aborted; known = answers.length) {
         await new Promise((resolve) => setTimeout(resolve, 50));

@@ -7,7 +7,7 @@ import { isRecord } from "../../../../runtime/kernel/objects.ts";
 import { guestProgram, NOBODY } from "../../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestSession } from "../../../../runtime/plugin-host/sandbox/session.ts";
 
-/** Uses a second of CPU time, and then becomes the guest. */
+/** A script that uses a second of CPU time, and then executes the plugin's process. */
 const SLOW_START = 'until read -ra stat </proc/$$/stat && (( stat[13] + stat[14] >= 100 )); do :; done; exec "$@"';
 const SLOW_PLUGIN = `await new Promise((resolve) => setTimeout(resolve, 3_000));
 export default { kind: "slow", api: 1, spec: {} };`;

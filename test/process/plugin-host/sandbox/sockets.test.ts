@@ -1,5 +1,8 @@
 // Connections, listeners and streamed HTTP through the real sandbox, against real servers on loopback and on Unix
 // sockets.
+//
+// `plugin.add` defines a scenario that runs inside the sandbox, and returns a function that calls it. `outcome` gives
+// "ok", an error code, or "denied" with the missing permission (scenarios.ts).
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -30,7 +33,7 @@ after(() => {
   for (const server of servers) server.close();
 });
 
-/** Returns the port, unless a path is given. */
+/** Listens on loopback and returns the port, or listens on the Unix socket `path`. */
 async function serve(server: Server, path?: string): Promise<number> {
   servers.push(server);
   server.on("connection", (socket) => {
@@ -43,7 +46,7 @@ async function serve(server: Server, path?: string): Promise<number> {
 const echo = (): Server => createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket));
 const allClosed = (): Promise<unknown> => eventually(() => open.size === 0, "the connections are closed");
 
-/** Self-signed, for db.test; server and client use the same. */
+/** A key and a self-signed certificate for db.test, which both the server and the client use. */
 function credentials(): { key: string; cert: string } {
   const directory = plugin.directory();
   const command =
@@ -168,6 +171,7 @@ test(
   async () => {
     const port = await serve(echo());
     for (const _ of [1, 2]) {
+      // The numbers that succeed and that are refused: of the connections, then of the listeners.
       assert.deepEqual(await exhaust({ port }), [
         [128, 2],
         [8, 2],

@@ -1,4 +1,6 @@
 // The system calls of `ctx.fs` that change files, through the real sandbox.
+//
+// The function given to `plugin.add` runs inside the sandbox (scenarios.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

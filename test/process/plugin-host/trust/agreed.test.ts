@@ -1,5 +1,8 @@
 // Tests the cluster's locked plugins on one node with real processes: which ones run, why others do not, and updates
 // without a gap.
+//
+// A plugin is locked, or agreed on, when the plugin lock in the CIB names its bundle. `offer` gives a node the bundle,
+// and `change` edits the lock. `prove` compares a new version with the running one, for `shadowMs` if that is not 0.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -35,7 +38,7 @@ const EMPTY = parseXml(
   `<cib validate-with="pacemaker-3.9"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>`,
 );
 
-/** An agent whose monitor reports the contents of a file. `monitor` is code that runs first. */
+/** An agent whose service runs while a file exists. `monitor` is code that runs first. */
 const agent = (version: string, monitor: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
 // ${version}
 export default defineResourceAgent({ name: "lamp", summary: "${version}", parameters: Type.Object({ file: Type.String() }),
@@ -144,7 +147,7 @@ async function whichRuns({ host }: Node): Promise<string> {
   return found?.summary ?? "none";
 }
 
-/** Only the monitor of the second version writes this value. */
+/** Whether the resource's state has "by second", which only the monitor of the second version writes. */
 function hasStateOfSecond({ stateDirectory }: Node): boolean {
   const files = readdirSync(stateDirectory, { recursive: true, encoding: "utf8" }).filter((file) =>
     file.endsWith("lamp1.json"),
@@ -158,7 +161,7 @@ async function add(node: Node, text = FIRST): Promise<PluginVersion> {
   return version;
 }
 
-/** Only resources that are configured, or were started here, are compared. */
+/** Adds the resource to the CIB. Versions are compared only on resources that are configured, or were started here. */
 async function configure(node: Node): Promise<void> {
   const file = `<instance_attributes id="lamp1-p"><nvpair id="lamp1-file" name="file" value="${node.file}"/></instance_attributes>`;
   const element = parseXml(`<primitive id="lamp1" class="ocf" provider="systole" type="lamp">${file}</primitive>`);

@@ -29,31 +29,31 @@ function keyPair(name: string): { readonly privateKey: KeyObject; readonly trust
 
 const release = keyPair("release");
 const stranger = keyPair("stranger");
-const bytes = digestOf(Buffer.from("a bundle"));
-const other = digestOf(Buffer.from("another bundle"));
-const signature = signDigest(bytes, release.privateKey);
+const digest = digestOf(Buffer.from("a bundle"));
+const otherDigest = digestOf(Buffer.from("another bundle"));
+const signature = signDigest(digest, release.privateKey);
 
 test("a signature is bound to one digest and one key", () => {
   const keys = [stranger.trusted, release.trusted];
-  assert.deepEqual(signersOf(bytes, [signature], keys), [release.trusted]);
-  assert.deepEqual(signersOf(other, [signature], keys), []);
-  assert.deepEqual(signersOf(bytes, [signDigest(bytes, stranger.privateKey)], [release.trusted]), []);
-  assert.deepEqual(signersOf(bytes, [Buffer.alloc(64).toString("base64"), "garbage", signature], keys), [
+  assert.deepEqual(signersOf(digest, [signature], keys), [release.trusted]);
+  assert.deepEqual(signersOf(otherDigest, [signature], keys), []);
+  assert.deepEqual(signersOf(digest, [signDigest(digest, stranger.privateKey)], [release.trusted]), []);
+  assert.deepEqual(signersOf(digest, [Buffer.alloc(64).toString("base64"), "garbage", signature], keys), [
     release.trusted,
   ]);
 });
 
 test("each policy gives its verdict", () => {
   const keys = [release.trusted];
-  const strange = signDigest(bytes, stranger.privateKey);
+  const strange = signDigest(digest, stranger.privateKey);
   for (const policy of ["require", "warn", "off"] as const) {
-    const signed = verifySignatures("Plugin x", bytes, [signature], { policy, keys });
+    const signed = verifySignatures("Plugin x", digest, [signature], { policy, keys });
     assert.deepEqual(signed, {
       signers: [release.trusted.fingerprint],
       text: `signed by ${release.trusted.fingerprint}`,
     });
-    const unsigned = verifySignatures("Plugin x", bytes, [], { policy, keys });
-    const wrong = verifySignatures("Plugin x", bytes, [strange], { policy, keys });
+    const unsigned = verifySignatures("Plugin x", digest, [], { policy, keys });
+    const wrong = verifySignatures("Plugin x", digest, [strange], { policy, keys });
     if (policy === "off") {
       assert.equal(unsigned.problem, undefined);
       assert.equal(unsigned.text, "not signed (the policy is off)");
@@ -89,7 +89,7 @@ test("invalid keys are refused with a remedy", () => {
 test("openssl makes the same signatures", (t) => {
   const key = join(directory, "release.pem");
   writeFileSync(key, release.privateKey.export({ type: "pkcs8", format: "pem" }));
-  writeFileSync(join(directory, "message"), `systole plugin ${bytes}`);
+  writeFileSync(join(directory, "message"), `systole plugin ${digest}`);
   let made: Buffer;
   try {
     made = execFileSync("openssl", ["pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", join(directory, "message")]);

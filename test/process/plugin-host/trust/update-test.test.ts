@@ -1,5 +1,7 @@
 // Tests the verification of a new plugin version, on one node with real processes: parameters, power readings, and
 // plugins from the node's configuration file.
+//
+// `node.prove(source)` runs that verification. `node.told(code)` waits for an event.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +23,7 @@ import { eventually } from "../../../eventually.ts";
 const folder = mkdtempSync(join(tmpdir(), "systole-update-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Its start writes `summary` into the file. */
+/** An agent whose start writes `summary` into the file. `more` adds parameters. */
 const agent = (summary: string, more = ""): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({ name: "lamp", summary: "${summary}",
   parameters: Type.Object({ file: Type.String(), ${more} }), permissions: { read: ["{file}"], write: ["{file}"] },
@@ -31,7 +33,10 @@ export default defineResourceAgent({ name: "lamp", summary: "${summary}",
 const OPTIONAL = agent("optional", "mode: Type.Optional(Type.String())");
 const REQUIRED = agent("required", "mode: Type.String()");
 
-/** Logs each call to a file, and whether it overlapped with another. */
+/**
+ * A fence device whose `power` ends with the code `reading`. It logs "<TARGET" when a reading begins and ">" when it
+ * ends, which shows any overlap.
+ */
 const device = (reading: string, more = ""): string => `import { defineFenceDevice, Type } from "systole/sdk";
 export default defineFenceDevice({ name: "plug", summary: "A plug", bmcParameter: "host",
   parameters: Type.Object({ host: Type.String(), log: Type.String(), ${more} }), permissions: { write: ["{log}"] },
@@ -107,7 +112,7 @@ function start(t: TestContext, options: Partial<PluginHostOptions> = {}) {
       const element = parseXml(`<${section}>${content}</${section}>`);
       change({ edits: [{ edit: "put", parent: [{ name: "configuration" }], element }], summary: "", notes: [] });
     },
-    /** Adds it to the lock without a test on this node, as when the node is down. */
+    /** Adds the plugin to the cluster's plugin lock without a test on this node, as when the node is down. */
     async agree(text: string, edits = addPluginEdits, isApproved = true): Promise<void> {
       const { kind, name, version } = await offer(text);
       change(edits(cib, kind, name, isApproved ? { ...version, grants: version.permissions } : version));
