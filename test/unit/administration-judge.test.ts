@@ -1,15 +1,21 @@
-// The judge of `npm run soak -- administration` finds each fault that it promises to find.
+// Tests the judge of `npm run soak -- administration`, which runs an administrator's command (a step) on a machine and
+// reports what the cluster did wrong in response.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Evidence, judge, type Sighting } from "../soak/administration/judge.ts";
 import { nameOf, TRIALS } from "../soak/administration/plan.ts";
 
+// `before`, `after` and `copies` map each node on which the service runs to the identity of its process.
 const OTHER = { name: "redis", before: { n2: "7" }, after: { n2: "7" }, isServed: true, longestGapMs: 1_000 };
 const CRITICAL = { code: 2, text: "nginx" };
 const BOTH = { n1: "1", n2: "2" };
 const MOVED = { copies: { n2: "2" }, shownOn: ["n2"] };
 
+/**
+ * The judge's codes for the trial `name`, which is "STEP NODE PHASE". By default, nginx runs undisturbed on n1. `seen`
+ * overrides the last observation, and `changes` the rest of the evidence.
+ */
 function codesOf(name: string, seen: Partial<Sighting>, changes: Partial<Evidence> = {}): string[] {
   const trial = TRIALS.find((each) => nameOf(each) === `nginx agent ${name}`);
   assert.ok(trial !== undefined);

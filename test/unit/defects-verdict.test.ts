@@ -1,9 +1,11 @@
-// The aims of `npm run soak -- defects`.
+// Tests when `npm run soak -- defects` passes. The campaign damages a file on the standby, and checks whether the
+// assessment and the drill reveal the damage before a failover does.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Outcome, summarize, type Trial } from "../soak/defects/summary.ts";
 
+// SERVED: the failover worked. MISSED: it failed without a warning. SHOWN: it failed, and the assessment had warned.
 const SERVED: Outcome = {
   assessment: { kind: "nothing", text: "" },
   drill: { kind: "proven", text: "" },

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judge, passes, type Sample, type Usage } from "../soak/endurance/verdict.ts";
 
+/** One sample a minute of a node's usage. The count of resources, on which some bounds depend, grows by 20 a minute. */
 function samples(usageAt: (minute: number) => Usage, minutes = 120, node = "n1"): Sample[] {
   return Array.from({ length: minutes }, (_, minute) => ({
     node,

@@ -1,3 +1,4 @@
+// Tests `eventually`, with which other tests wait for a condition.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";

@@ -1,4 +1,5 @@
-// The operators and the scoring of `npm run soak -- kits`.
+// Tests the mutations and the scoring of `npm run soak -- kits`, which plants bugs in the bundled plugins and counts
+// how many of them the conformance tests catch.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -53,6 +54,7 @@ test("only a violated rule of a loaded plugin is a catch", () => {
 });
 
 test("a catch in real time must repeat", async () => {
+  // The final outcome of a mutant whose successive runs have these outcomes.
   const after = (...outcomes: Outcome[]) => confirmedOutcome(async () => outcomes.shift() ?? assert.fail());
 
   assert.deepEqual(await after(PASSED), PASSED);

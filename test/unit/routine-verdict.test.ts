@@ -1,4 +1,4 @@
-// The verdict of the routine soak detects disruptions that no plan announced.
+// The soak `routine` fails on any disruption that the plan of a command did not announce, and on a late failover.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -17,7 +17,7 @@ const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}) 
   ...more,
 });
 
-/** Throws if the chart is not well-formed. */
+/** Parses the SVG chart into its bars and texts. Throws if the chart is not well-formed. */
 function read(chart: string) {
   const bars: { kind: string; left: number; right: number }[] = [];
   const texts: string[] = [];

@@ -24,8 +24,8 @@ test("each alias resolves to a command, and shadows none", () => {
 });
 
 test("an alias does what its command does", async (t) => {
-  const [one, other] = [await FakeNode.start(), await FakeNode.start()];
-  t.after(() => Promise.all([one.stop(), other.stop()]));
+  const [viaAlias, viaCommand] = [await FakeNode.start(), await FakeNode.start()];
+  t.after(() => Promise.all([viaAlias.stop(), viaCommand.stop()]));
   const pairs = [
     ["resource disable web", "resource stop web"],
     ["resource enable web", "resource start web"],
@@ -35,10 +35,10 @@ test("an alias does what its command does", async (t) => {
     ["stonith level add n1 1 power", "fence level add n1 1 power"],
   ] as const;
   for (const [alias, command] of pairs) {
-    const before = one.cib;
-    assert.deepEqual(await one.run(alias), await other.run(command));
-    assert.notEqual(one.cib, before, alias);
-    assert.deepEqual(one.cib, other.cib);
+    const before = viaAlias.cib;
+    assert.deepEqual(await viaAlias.run(alias), await viaCommand.run(command));
+    assert.notEqual(viaAlias.cib, before, alias);
+    assert.deepEqual(viaAlias.cib, viaCommand.cib);
   }
 });
 
@@ -66,6 +66,7 @@ const HARMLESS_WORDS = [
   ..."detail details report remote resolve stand find conf plan query diff version".split(" "),
 ];
 
+/** The paths of `command` and of all commands below it, as far as they have subcommands. */
 function paths(command: Command, path: readonly string[]): (readonly string[])[] {
   if (command.commands.length === 0) return [];
   return [path, ...command.commands.flatMap((member) => paths(member, [...path, member.name()]))];

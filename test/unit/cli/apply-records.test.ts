@@ -1,3 +1,5 @@
+// Tests changes of the configuration that race with an agent's writes of its shared record, which is a cluster property
+// (`systole-record-RESOURCE`). `node.beforeChange` runs just before the fake node handles a change.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sharedRecord } from "../../../runtime/model/records/shared-record.ts";

@@ -1,5 +1,5 @@
-// Operators' commands while others keep writing. The fake node refuses every outdated base, like a coordinator of an
-// earlier release.
+// Tests operators' commands while agents or other operators keep changing the configuration. The fake node refuses
+// every change that is based on an outdated version, like a coordinator of an earlier release.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -20,7 +20,7 @@ async function started(t: TestContext): Promise<FakeNode> {
   return node;
 }
 
-/** Writes these values of the property `stamp`, each as a change of its own. */
+/** Writes these values of the property `stamp`, each as a separate change by `who`. */
 function stamp(node: FakeNode, values: readonly number[], who = AGENT): void {
   const history = new History(node.history);
   let index = node.history.at(-1)?.number ?? 0;
@@ -38,6 +38,7 @@ function stamp(node: FakeNode, values: readonly number[], who = AGENT): void {
   node.history = history.changes;
 }
 
+/** The current CIB as a file, with the migration-threshold raised from 3 to 4. */
 const editedFile = async (node: FakeNode) => (await node.run("cib query")).out.replace('value="3"', 'value="4"');
 const valueIn = (node: FakeNode, name: string) =>
   new RegExp(`name="${name}" value="(\\w+)"`).exec(formatXml(node.cib))?.[1];
@@ -84,6 +85,7 @@ test("a command that keeps losing the race narrows its precondition to the eleme
 
 test("a node does not stop with --keep-services until the CIB shows its announcement", async (t) => {
   const node = await started(t);
+  // Delay the announcement: it reaches the CIB only after the first status report has been made.
   const setKeeping = node.setKeeping.bind(node);
   let reports = 0;
   node.setKeeping = () => {

@@ -1,3 +1,4 @@
+// Tests how `systole cib verify` reads a file or standard input: hostile XML, size limits and warnings.
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

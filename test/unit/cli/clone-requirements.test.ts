@@ -1,5 +1,5 @@
-// An agent's `cloneMeta` and `exclusive` in the commands, the check of a configuration, the status, and a configuration
-// in TypeScript.
+// Tests what an agent can require of a clone: meta attributes (`cloneMeta`), a single instance (`exclusive`), and no
+// promotion. Covers the commands, the check of a configuration, the status, and configurations in TypeScript.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -50,6 +50,7 @@ async function startNode(t: TestContext): Promise<FakeNode> {
   return node;
 }
 
+/** The values of the meta attribute `notify` of all clones. */
 const notifyOf = (node: FakeNode): string[] =>
   formatXml(node.cib).match(/(?<=id="[\w-]+-clone-meta[\w-]+" name="notify" value=")\w+/g) ?? [];
 

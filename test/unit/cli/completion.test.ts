@@ -1,3 +1,4 @@
+// Tests the candidates that `systole completion` gives to a shell.
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
@@ -10,43 +11,43 @@ beforeEach(async () => {
 afterEach(() => node.stop());
 
 /** The completions of the last argument. */
-async function after(...words: readonly string[]): Promise<string[]> {
+async function complete(...words: readonly string[]): Promise<string[]> {
   const { code, out, err } = await node.type(["completion", "zsh", "--", "systole", ...words]);
   assert.equal(code, 0, err);
   return out.split("\n").slice(0, -1);
 }
 
 /** The same for bash, which passes the line as it is. */
-async function afterLine(line: string): Promise<string[]> {
+async function completeLine(line: string): Promise<string[]> {
   return (await node.type(["completion", "bash", "--", line])).out.split("\n").slice(0, -1);
 }
 
 describe("completion", () => {
   test("completes commands and options from the program's definitions", async () => {
-    assert.deepEqual(await after("resource", "un"), ["unmanage", "ungroup", "unclone"]);
-    assert.deepEqual(await after("resource", "delete", "--f"), ["--force-switchover", "--force"]);
-    assert.deepEqual(await after("completion", ""), ["bash", "zsh", "fish"]);
+    assert.deepEqual(await complete("resource", "un"), ["unmanage", "ungroup", "unclone"]);
+    assert.deepEqual(await complete("resource", "delete", "--f"), ["--force-switchover", "--force"]);
+    assert.deepEqual(await complete("completion", ""), ["bash", "zsh", "fish"]);
   });
 
   test("completes resources, nodes, agents and their parameters", async () => {
-    assert.deepEqual(await after("resource", "restart", "ba"), ["basket"]);
-    assert.deepEqual(await after("resource", "move", "web", ""), ["n1", "n2", "n3"]);
-    assert.deepEqual(await after("resource", "create", "new", "pro"), ["process"]);
+    assert.deepEqual(await complete("resource", "restart", "ba"), ["basket"]);
+    assert.deepEqual(await complete("resource", "move", "web", ""), ["n1", "n2", "n3"]);
+    assert.deepEqual(await complete("resource", "create", "new", "pro"), ["process"]);
     const given = ["--param", "program=x", "--param", ""];
-    assert.deepEqual(await after("resource", "create", "new", "process", ...given), ["arguments="]);
-    assert.deepEqual(await after("resource", "create", "new", "dummy", "--on", "n1,"), ["n1,n2", "n1,n3"]);
-    assert.deepEqual(await after("constraint", "add", "web", "never-on", "n"), ["n1", "n2", "n3"]);
+    assert.deepEqual(await complete("resource", "create", "new", "process", ...given), ["arguments="]);
+    assert.deepEqual(await complete("resource", "create", "new", "dummy", "--on", "n1,"), ["n1,n2", "n1,n3"]);
+    assert.deepEqual(await complete("constraint", "add", "web", "never-on", "n"), ["n1", "n2", "n3"]);
   });
 
   test("completes the bundled plugins of a kind for a new project", async () => {
-    assert.deepEqual(await after("new", "alert", "mine", "--from", ""), ["systole:syslog", "systole:webhook"]);
-    assert.deepEqual(await afterLine("systole new fence-device mine --from systole:red"), ["redfish"]);
+    assert.deepEqual(await complete("new", "alert", "mine", "--from", ""), ["systole:syslog", "systole:webhook"]);
+    assert.deepEqual(await completeLine("systole new fence-device mine --from systole:red"), ["redfish"]);
   });
 
   test("gives bash only the part after a colon or an equals sign", async () => {
-    assert.deepEqual(await afterLine("systole resource create new 'process' --param pro"), ["program="]);
-    assert.deepEqual(await afterLine("systole  resource why we"), ["web"]);
-    assert.deepEqual(await afterLine("systole resource list "), []);
+    assert.deepEqual(await completeLine("systole resource create new 'process' --param pro"), ["program="]);
+    assert.deepEqual(await completeLine("systole  resource why we"), ["web"]);
+    assert.deepEqual(await completeLine("systole resource list "), []);
   });
 
   test("never inserts text that a shell would execute", async () => {
@@ -59,7 +60,7 @@ describe("completion", () => {
             one.children.map((child) => rename(child)),
           );
     node.cib = rename(node.cib);
-    assert.deepEqual(await after("resource", "move", "web", "n"), ["n1", "n2"]);
+    assert.deepEqual(await complete("resource", "move", "web", "n"), ["n1", "n2"]);
   });
 
   test("is silent when no node responds", async () => {

@@ -1,4 +1,5 @@
-// A restart that maintenance would defer is refused or announced.
+// While a resource is unmanaged or in maintenance, a restart would be deferred. Tests that commands refuse or announce
+// such a restart, and that they refuse a restart after which the service might not start.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -14,7 +14,7 @@ async function begin(t: TestContext) {
   return { cluster, json };
 }
 
-/** A command, and the replacements that make it differ. */
+/** Maps each command to text replacements. Each replacement yields a command that conflicts with the original. */
 const COMMANDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "resource create web process --param program=/bin/a --meta priority=1 --monitor 5s --op start timeout=1min --on n1,n2":
     {

@@ -25,7 +25,7 @@ function noise(count: number): HistoryEvent[] {
   return Array.from({ length: count }, (_, index) => at(10_000 + Math.floor(index / 7), "note filler"));
 }
 
-/** It has the same loss on record, and `resource` ran on n2 for 1,000 s before. */
+/** A node whose availability record has the loss of n2 too. `resource` ran on n2 for 1,000 s, and then moved to n3. */
 async function recordingNode(t: TestContext, resource: string): Promise<FakeNode> {
   const node = await nodeWith(t, [...LOSS, ...RECOVERY]);
   const between = (fromMs: number, toMs = fromMs) => ({

@@ -10,10 +10,14 @@ import { transientAttribute } from "../../../runtime/services/attributes/edits.t
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="dummy"';
+/** The digest of an empty set of parameters. Without it in their history, the services would be restarted. */
 const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 const STOP = "stop --keep-services";
 
-/** The first `online` of `count` nodes are members, and each runs one service. The command runs on n1. */
+/**
+ * The first `online` of `count` nodes are members, and each runs one service. The command runs on n1. `incarnation` is
+ * that of the other members in the view; the CIB always has 1.
+ */
 async function cluster(t: TestContext, count: number, online = count, incarnation = 1): Promise<FakeNode> {
   const node = await FakeNode.start();
   t.after(() => node.stop());
@@ -41,7 +45,7 @@ async function cluster(t: TestContext, count: number, online = count, incarnatio
   return node;
 }
 
-/** As a node of this release reports them. */
+/** Adds the quorum rules to the node's status report. Nodes of earlier releases omit them. */
 function withRules(
   node: FakeNode,
   rules: Omit<NonNullable<StatusReport["quorum"]>, "neededVotes">,

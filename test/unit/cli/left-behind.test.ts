@@ -1,4 +1,5 @@
-// Each leftover that `status` lists is cleared by the command shown with it.
+// `status` lists what commands have left behind, such as a standby, a maintenance or the constraint of a move. Tests
+// that the command shown with each entry clears it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,6 @@
 // The plugin trust commands: prompts, failed trials of new versions, and required signatures.
+// The fake node scripts the trial: `candidateSays` is what the new version's monitor reports, `otherSays` is another
+// node's answer, and `saysThen` is that node's next answer.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -107,11 +109,11 @@ test("a version that reports another state is refused without --force", async (t
 test("a version that another node rejects is refused, with that node's name and reason", async (t) => {
   const { node, locked } = await started(t);
   await node.run(`plugin add ${directory}/first.ts --yes`);
-  const against = "it did not say within 45 s whether it can run the new version.";
-  node.plugins.otherSays = { node: "n2", state: "silent", text: against };
+  const reason = "it did not say within 45 s whether it can run the new version.";
+  node.plugins.otherSays = { node: "n2", state: "silent", text: reason };
   const refused = await node.run(`plugin update ${directory}/second.ts --yes`);
   assert.equal(refused.code, 1);
-  assert.match(refused.err, new RegExp(`Nothing was changed: On n2: ${against}`));
+  assert.match(refused.err, new RegExp(`Nothing was changed: On n2: ${reason}`));
   assert.equal(locked()?.previous, undefined);
   node.plugins.otherSays = { node: "n2", state: "proven", text: "it starts, and nothing of it runs on this node." };
   const updated = await node.run(`plugin update ${directory}/second.ts --yes`);
@@ -170,14 +172,14 @@ test("a bundle is written, transferred and added unchanged", async (t) => {
   assert.match(text, /lamp/);
   const added = await node.run(`plugin add ${file} --bundled --yes`);
   assert.equal(added.code, 0, added.err);
-  const carried = locked()?.current.sha512;
+  const addedDigest = locked()?.current.sha512;
   assert.match(
     (await node.run(`plugin add ${directory}/first.ts`)).out,
     /has this version of the resource-agent lamp already/,
   );
   writeFileSync(file, `import "node:fs";\n${text}`);
-  const opened = await node.run(`plugin add ${file} --bundled --yes`);
-  assert.equal(opened.code, 65);
-  assert.match(opened.err, /imports "node:fs"; allowed are/);
-  assert.equal(locked()?.current.sha512, carried);
+  const tampered = await node.run(`plugin add ${file} --bundled --yes`);
+  assert.equal(tampered.code, 65);
+  assert.match(tampered.err, /imports "node:fs"; allowed are/);
+  assert.equal(locked()?.current.sha512, addedDigest);
 });

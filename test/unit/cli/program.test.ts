@@ -1,4 +1,5 @@
-// The table of commands, from which each is loaded by its name, agrees with their definitions.
+// The CLI loads only the command that it runs, by its name in a table (`outline`). Tests that the table agrees with the
+// commands' definitions, and that all commands take the common flags.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

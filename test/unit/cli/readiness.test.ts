@@ -31,6 +31,7 @@ const WEB = { resources: service("web") };
 
 test("all views agree, and only a fault changes an exit code", async () => {
   const { report: base } = snapshotOf(settledCluster(WEB));
+  // `check` has the levels of `status --check` (1 is a warning), and `doctor` the nodes that have a problem.
   const views = async (readiness: Readiness) => {
     const report = { ...base, readiness };
     const status = statusOfReport(report);
@@ -102,7 +103,7 @@ test("a departure is a danger if it ends quorum, or takes away the only caller o
   assert.match(dangers({ devices, constraints: location("one", "n3", "-INFINITY") }, "n2"), /fence n1/);
 });
 
-/** n3 is offline, so n1 and n2 need each other. */
+/** A fake node of a cluster in which n3 is offline, so that quorum needs both n1 and n2. */
 async function fakeNode(t: TestContext): Promise<FakeNode> {
   const node = await FakeNode.start();
   t.after(() => node.stop());

@@ -1,5 +1,6 @@
-// Walks the tables of `systole` and of Pacemaker's tools. Every argument that names a node needs a row here, which
-// shows that it takes a remote node, or says what to use instead. The commands call the client library.
+// Tests that every argument that names a node, in `systole` and in Pacemaker's tools, accepts a remote node or says
+// what to use instead. The test finds the arguments in the commands' definitions, so a new argument needs a row in
+// COMMANDS, TOOL_CALLS or EXEMPT.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

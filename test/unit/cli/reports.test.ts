@@ -1,4 +1,5 @@
-// The reports of monitors in status, status --check, doctor and the metrics.
+// Tests how the report of an agent's monitor (detail, figures, warning, degraded) appears in status, status --check,
+// doctor and the metrics. The levels of `status --check` are 1 for a warning and 2 for critical.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

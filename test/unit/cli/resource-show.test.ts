@@ -6,6 +6,7 @@ import type { ResourceDetails } from "../../../runtime/client/resources/details.
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
+/** Starts a fake node and runs the command `lines` on it. The returned `run` asserts that its command succeeds. */
 async function begin(t: TestContext, ...lines: readonly string[]) {
   const node = await FakeNode.start();
   t.after(() => node.stop());

@@ -8,7 +8,7 @@ import { parseXml } from "../../../runtime/formats/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../runtime/model/status/disk.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
-/** The output of all four when `addition` is inserted before `place` in the CIB. */
+/** The output of status, status --check, doctor and the metrics, with `addition` inserted before `place` in the CIB. */
 async function reports(t: TestContext, place: string, addition: string) {
   const node = await FakeNode.start();
   t.after(() => node.stop());

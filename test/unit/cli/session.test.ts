@@ -1,3 +1,4 @@
+// Tests what the commands share: retries of a change, prompts, exit codes, terminal output and the choice of socket.
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { Compile } from "typebox/schema";
@@ -12,6 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => node.stop());
 
+/** Changes the configuration, as a concurrent operator would. */
 function bump(): void {
   node.setProperty("batch-limit", `${node.requests.length}`);
 }
@@ -93,6 +95,7 @@ test("a waiting command reports a failed fence, which blocks all progress", asyn
   const record = { target: "n2", action: "off", state: "failed", text: "no answer" } as const;
   node.fences = [{ ...record, by: "n1", epochMs: NOON_EPOCH_MS, durationMs: 1 }];
   const { code, err } = await node.run("resource stop web --wait", {
+    // After the first message, remove the status, so that nothing is left to wait for.
     onErr: () => {
       node.cib = { ...node.cib, children: node.cib.children.filter(({ name }) => name !== "status") };
     },

@@ -10,6 +10,7 @@ test("a failed reload of an OCF agent is named, with the restarts that follow", 
   const cluster = new FaultyCluster("");
   const active = new Set<string>();
   const reloadTimeoutsMs: number[] = [];
+  // An OCF agent whose reload always fails. Exit code 1 is a generic error, and 7 is "not running".
   cluster.onAgentCall = (node, call) => {
     const instance = `${call.resource.id} ${node}`;
     if (call.verb === "start") active.add(instance);

@@ -1,4 +1,5 @@
-// Switchover vetoes (which commands consult the promoted instance, with which target and result), and operator actions.
+// Before a command demotes or stops a primary, it asks the agent, which may veto. Tests which commands ask, about which
+// target, and with which result. Also tests `resource action`.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -17,7 +18,7 @@ const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 const VETO = { outcome: "refused", code: "agent-refused", reason: "it lags" } as const;
 
 interface Setup {
-  /** Promotion scores of n1, which is promoted, n2 and n3. Without one, the node is down. */
+  /** Promotion scores of n1, which is promoted, n2 and n3. A node without a score is down. */
   readonly scores?: readonly (string | undefined)[];
   readonly verbs?: readonly string[];
   readonly hasFailed?: true;
@@ -38,6 +39,9 @@ function nodeState(id: number, score: string | undefined, hasFailed: boolean): s
 <lrm id="${id}"><lrm_resources><lrm_resource id="db" ${AGENT}>${history}</lrm_resource></lrm_resources></lrm></node_state>`;
 }
 
+/**
+ * A promotable clone `dbs` with its primary on n1. By default, its agent vetoes. `asked` collects the agent's requests.
+ */
 async function cluster(t: TestContext, setup: Setup = {}) {
   const { scores = ["100", "10", "20"], verbs = ["veto"], answer = VETO } = setup;
   const node = await FakeNode.start();
@@ -64,6 +68,7 @@ async function cluster(t: TestContext, setup: Setup = {}) {
   return { node, asked: agentRequests };
 }
 
+/** No replica can be promoted. */
 const STALE = { scores: ["100", "-INFINITY", "-INFINITY"] };
 const CONSULTED: readonly (readonly [command: string, setup: Setup, target: string | undefined])[] = [
   ["standby n1", {}, "n3"],
@@ -127,6 +132,7 @@ for (const [command, setup] of NOT_CONSULTED) {
   });
 }
 
+/** Each command, with the nodes whose stop the agent is asked about. */
 const STOPS: readonly (readonly [command: string, nodes: readonly string[] | undefined])[] = [
   ["standby n2", ["n2"]],
   ["resource ban dbs n3 --no-wait", ["n3"]],
@@ -150,7 +156,10 @@ for (const [command, nodes] of STOPS) {
   });
 }
 
-/** Each follows a change that was harmless at the time. The flag is the one that the refusal names. */
+/**
+ * `before` keeps the primary on n1, and `command` then lets it move to n3. `flag` is the override that the refusal
+ * names.
+ */
 const LATER: readonly (readonly [before: string, command: string, flag: string])[] = [
   ["resource move dbs n1 --promoted --no-wait", "resource clear dbs", "--force"],
   ["resource move dbs n1 --promoted --no-wait", "cib undo 1", "--force"],
@@ -185,6 +194,7 @@ test("the agent is consulted after the prompt, about the confirmed restart", asy
   assert.match((await node.run("resource restart dbs", { terminal: true, answer: "yes" })).err, /it lags/);
 });
 
+/** The code with which the request to the agent fails, the command's exit code, and the number of changes sent. */
 const ANSWERS = [
   ["timeout", 69, 0],
   ["agent-unknown", 69, 0],

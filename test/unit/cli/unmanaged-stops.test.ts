@@ -19,6 +19,7 @@ const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const DOWN = 'in_ccm="false" crmd="offline" join="down" expected="down"';
 /** Without this digest in their history, the services would be restarted anyway. */
 const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
+/** The transient attribute that `stop --keep-services` sets on n3. */
 const KEEPS = `<transient_attributes id="3"><instance_attributes id="status-3"><nvpair id="status-3-m" name="maintenance" value="true"/></instance_attributes></transient_attributes>`;
 
 function nodeState(id: number, state: string, running: string | undefined, more = ""): string {
@@ -39,7 +40,7 @@ async function cluster(t: TestContext, keptOnN3 = false): Promise<FakeNode> {
   return node;
 }
 
-/** The services of these nodes stop with the next change, and all pending probes find nothing. */
+/** With the next change, the services on the nodes with these ids stop, and all pending probes find nothing. */
 function stopsWithNextChange(node: FakeNode, ...ids: string[]): void {
   node.beforeChange = () => {
     node.beforeChange = () => {};
@@ -63,6 +64,7 @@ function stopsWithNextChange(node: FakeNode, ...ids: string[]): void {
   };
 }
 
+/** `left` is how the output names what keeps running. `stopping` has the ids of the nodes whose services stop. */
 const CASES = [
   { command: "maintenance on", left: "a on n1; b on n2", stopping: [] },
   { command: "maintenance on --node n2", left: "b on n2", stopping: ["1"] },
@@ -244,7 +246,7 @@ test("resource delete --force does not wait for the stop of a service that was l
   assert.match(out, /Still running: c on n3/);
 });
 
-/** Applies the CIB with one replacement. */
+/** Runs `cib apply` on the current CIB, with `from` replaced by `to`. */
 async function applyEdited(t: TestContext, node: FakeNode, from: string | RegExp, to: string, flags = "") {
   const directory = mkdtempSync(join(tmpdir(), "systole-edited-"));
   t.after(() => rmSync(directory, { recursive: true }));

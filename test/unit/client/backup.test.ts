@@ -1,4 +1,5 @@
 // Tests what a backup contains, who may export keys, and what a restore writes, keeps, refuses and names as missing.
+// All credentials start with "kiwi-", so that a test can search for leaks.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -78,7 +79,7 @@ const EDITS = [
   ...SECRETS.map(({ name, revision }) => secretRecordEdit(emptyCib(), name, { revision, changedEpochMs: 0 })),
 ];
 
-/** Blank, unless it gets settings. */
+/** A directory that stands for a machine. With `settings`, it has a node's file; without, it is blank. */
 function machine(settings?: object) {
   const directory = mkdtempSync(join(root, "m"));
   const file = join(directory, "node.json");
@@ -88,7 +89,7 @@ function machine(settings?: object) {
 
 type Handlers = { [Method in ApiMethod]?: (params: ApiParams<Method>) => Promise<ApiResult<Method>> };
 
-/** A node with the real handlers. Only a peer has the plugin. */
+/** A node to back up, with the real handlers. It has to fetch the plugin from a peer, which answers with `code`. */
 function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } = {}) {
   const config = machine({ ...CREDENTIALS, ...settings });
   writeKeyFile(config.keyFile, Buffer.from(KEY, "hex"));
@@ -117,7 +118,7 @@ function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } =
   return { session, deps, events, file: join(config.directory, "backup") };
 }
 
-/** With the cheapest key derivation. */
+/** Writes a backup with keys and returns its path. It uses the cheapest key derivation, to save time. */
 async function completeBackup(): Promise<string> {
   const { session, deps, file } = source();
   await backup(session, file);
@@ -288,6 +289,7 @@ test("a forged file with a valid checksum never passes the passphrase, and crash
   const file = await completeBackup();
   const [head = "", body = ""] = readFileSync(file, "utf8").split("\n");
   let valueCount = 0;
+  // The reviver visits every value, so `position` below selects the value to forge.
   JSON.parse(body, () => valueCount++);
   const forgery = fc.oneof(fc.constant(undefined), fc.string(), fc.integer({ min: 19 }), fc.jsonValue({ maxDepth: 1 }));
 

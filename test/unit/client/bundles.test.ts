@@ -36,7 +36,7 @@ function unstarted(replicas = 2, content = resource("inner")): Element {
   });
 }
 
-/** The replicas are on n1 and n2. */
+/** The CIB after the bundle has started. By default, its replicas are on n1 and n2. */
 function started(replicas?: number, content?: string): Element {
   return settledCib(settledCib(unstarted(replicas, content)));
 }
@@ -52,7 +52,7 @@ function withImage(cib: Element, image: string): Element {
   return edited(cib, plan([{ edit: "set", path, attributes: { image } }], ""));
 }
 
-/** After the start of the only container has failed on every node. */
+/** The CIB after the start of the only container has failed on every node. */
 function banned(from: Element): Element {
   const start = { text: "", resource: "box-podman-0", operation: "start", intervalMs: 0, result: 1 };
   const failures = NODES.map((node) => ({ ...start, node }));

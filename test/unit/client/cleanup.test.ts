@@ -10,9 +10,10 @@ import { FakeNode } from "../cli/fake-node.ts";
 const DUMMY = 'class="ocf" provider="systole" type="dummy"';
 const RUNNING = `<lrm_resources><lrm_resource id="web" ${DUMMY}>
 <lrm_rsc_op id="web_last_0" operation="start" interval="0" call-id="4" rc-code="0" op-status="0" transition-key="3:1:0:x"/></lrm_resource></lrm_resources>`;
+/** After the cleanup: the history of web is gone, and a start record without a history means that a probe is due. */
 const FORGOTTEN = `<start_record id="web" ${DUMMY}/>`;
 
-/** "old" has been waiting for its probe since before the cleanup. */
+/** A CIB with this history of web. The resource "old" has been waiting for its probe since before the cleanup. */
 const cibWith = (web: string) =>
   parseXml(`<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="7" num_updates="0" have-quorum="1" dc-uuid="1"><configuration>
 <crm_config/><nodes><node id="1" uname="n1"/></nodes><resources><primitive id="web" ${DUMMY}/></resources><constraints/></configuration>

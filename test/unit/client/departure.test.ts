@@ -1,4 +1,5 @@
-// The quorum rules of two nodes whose release does not report them.
+// Nodes of earlier releases do not report their quorum rules. Tests how the client infers the rules of a two-node
+// cluster from the text of the problem `two-nodes`.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

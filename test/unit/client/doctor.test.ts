@@ -87,6 +87,7 @@ test("no node that is known to run is told to start", () => {
   );
 });
 
+// `proven` has the services that have passed a drill. `expected` is the subject and the command of the advice.
 for (const [situation, setup, proven, expected] of [
   ["a service", { resources: service("web") }, [], ["web", "systole drill web"]],
   ["a proven service", { resources: service("web") + service("db") }, ["web"], ["db", "systole drill db"]],

@@ -11,14 +11,14 @@ import { FaultyCluster } from "../cli/simulated-node.ts";
 const ADDRESS = "192.0.2.10";
 const primitive = (id: string, type = "dummy") =>
   `<primitive id="${id}" class="ocf" provider="systole" type="${type}"/>`;
-const tie = (id: string, other: string) =>
+const colocation = (id: string, other: string) =>
   `<rsc_colocation id="${id}-${other}" rsc="${id}" with-rsc="${other}" score="INFINITY"/>`;
 const stateOf = (resources: string, constraints = "") => snapshotOf(new FaultyCluster(resources, constraints).cib);
 
 test("any resource names its whole service, whose anchor gets the move", () => {
   const now = stateOf(
     `${primitive("app")}<group id="base">${primitive("disk")}${primitive("ip")}</group>${primitive("mail")}`,
-    tie("app", "base"),
+    colocation("app", "base"),
   );
 
   for (const name of ["app", "ip"]) {
@@ -30,7 +30,7 @@ test("any resource names its whole service, whose anchor gets the move", () => {
 test("a clone does not join the services that run with it", () => {
   const now = stateOf(
     `<clone id="webs">${primitive("web")}</clone>${primitive("ip1")}${primitive("ip2")}`,
-    tie("ip1", "webs") + tie("ip2", "webs"),
+    colocation("ip1", "webs") + colocation("ip2", "webs"),
   );
 
   assert.deepEqual(serviceOf(now, "ip1").primitives, ["ip1", "web"]);
@@ -40,7 +40,7 @@ test("a clone does not join the services that run with it", () => {
 test("a node is skipped if a part of the service could not follow", () => {
   const isSkipped = (score: string) => {
     const location = `<rsc_location id="home" rsc="ip" node="n1" score="100"/><rsc_location id="l" rsc="app" node="n2" score="${score}"/>`;
-    const now = stateOf(primitive("app") + primitive("ip"), tie("app", "ip") + location);
+    const now = stateOf(primitive("app") + primitive("ip"), colocation("app", "ip") + location);
     return placementObstacle(now, serviceOf(now, "ip"), "n2") !== undefined;
   };
 
@@ -77,6 +77,7 @@ test("a given check goes to the virtual IP, or is refused", () => {
 });
 
 test("a checker that falls silent after the move does not fail the standby", async () => {
+  // The first check fails and ends the move. Every later check never answers.
   let check = (): Promise<Deviation> => new Promise(() => {});
   const silent = check;
   const duringMove = new Promise<void>((resolve) => {

@@ -1,3 +1,4 @@
+// Tests that `status --check` warns while a replica is on its way back: from its node's return to its first report.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dueReplicas } from "../../../runtime/advice/checks/due-replicas.ts";
@@ -11,6 +12,7 @@ import { statusWithProblems } from "../advice/examined.ts";
 const AGENT = 'class="ocf" provider="systole" type="stateful"';
 const digest = (intervalMs: number): string =>
   md5Hex(digestText(new Map(intervalMs === 0 ? [] : [["CRM_meta_timeout", "20000"]])));
+/** An entry of the history. A negative `call` means that the operation is pending. The code 7 is "not running". */
 const operation = (name: string, call: number, rc: number, intervalMs = 0): string =>
   `<lrm_rsc_op id="db_${name}_${intervalMs}" operation="${name}" interval="${intervalMs}" transition-key="1:1:${rc === 7 ? 7 : 0}:00000000-0000-0000-0000-000000000000" op-digest="${digest(intervalMs)}" call-id="${call}" rc-code="${rc}" op-status="${call < 0 ? -1 : 0}"/>`;
 const STARTED = operation("start", 2, 0);
@@ -24,7 +26,7 @@ function nodeState(id: number, history: string, detail?: string): string {
     <lrm id="${id}"><lrm_resources>${history && `<lrm_resource id="db" ${AGENT}>${history}</lrm_resource>`}</lrm_resources></lrm></node_state>`;
 }
 
-/** The levels of the findings that name db, which streams on n1. */
+/** The levels of the check's problems about db (1 is a warning). db streams on n1, and `second` is the state of n2. */
 function levels(second: string, constraints = ""): number[] {
   const cib = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1"><configuration>
     <crm_config><cluster_property_set id="p"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>

@@ -9,7 +9,10 @@ import { refused } from "../../../runtime/os/errors.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";
 import { FakeNode, NOON_EPOCH_MS } from "../cli/fake-node.ts";
 
-/** The history already has an earlier fence of n3. After the request, each query finds the next of `stages`. */
+/**
+ * Requests a reboot of n3, and loses the coordinator. The fence history has an earlier fence of n3. Each later query
+ * also finds the next of `stages`, which overrides the fields of a pending reboot of n3.
+ */
 async function rebootWith(t: TestContext, ...stages: Partial<FenceRecord>[]): Promise<string> {
   const node = await FakeNode.start();
   const session = createSession(await connectApi(node.socket), "alice@n1");

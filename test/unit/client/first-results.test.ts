@@ -1,4 +1,5 @@
-// `constraint add` waits for the first results of a check, and the status repeats the reason of a ban.
+// `constraint add` waits until an agent such as ping has set the attribute that the new rule reads. Also tests that the
+// status repeats the reason given for a standby.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -39,6 +39,7 @@ test("a crash loop takes its service and the dependents out of a wait, but not t
   const service = (id) =>
     `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-monitor" name="monitor" interval="1s"/></operations></primitive>`;
   const cluster = new FaultyCluster(`<group id="shop">${ids.map(service).join("")}</group>`);
+  // The resources that a wait still covers once the monitor of app has failed this often.
   const awaitedAfter = (failures) => {
     const now = () => snapshotOf(cluster.cib, EPOCH_MS + cluster.nowMs);
     cluster.run(5_000);

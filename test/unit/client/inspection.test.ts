@@ -17,6 +17,7 @@ const HISTORY = parseXml(`<cib><status><node_state uname="n1"><lrm><lrm_resource
 <lrm_rsc_op id="d" operation="stop" interval="0" call-id="-1" op-status="-1" exec-time="0"/>
 </lrm_resource></lrm_resources></lrm></node_state></status></cib>`);
 
+/** For one operation of db with a timeout of 1 s: [number of runs, latest duration, slowest duration, margin]. */
 function recorded(name: string, intervalMs: number, events: Parameters<typeof recordedRuns>[1] = []) {
   const operation = {
     name,

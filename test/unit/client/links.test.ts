@@ -1,3 +1,4 @@
+// Tests how the client collects the nodes' network links, and which state it gives each link.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { linksOf } from "../../../runtime/client/diagnostics/links.ts";
@@ -6,7 +7,10 @@ import { PeerRpc } from "../../../runtime/node/rpc/peer-rpc.ts";
 
 const NODES = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `192.0.2.${id}`, port: 7405 }] }));
 
-/** What n1 collects, when it has heard each peer these times ago. */
+/**
+ * The links as n1 collects them. `silencesMs` has, for each link, the time since n1 last heard its peers (undefined:
+ * never). `downLinks` has the indexes of the links that n1 could not bind.
+ */
 async function collect(silencesMs: readonly (number | undefined)[], downLinks: readonly number[] = []) {
   // n2 is silent, and n3 is no member.
   const rpc = new PeerRpc({ self: 1, send: () => assert.fail(), members: () => [], onError: () => assert.fail() });
@@ -21,6 +25,7 @@ async function collect(silencesMs: readonly (number | undefined)[], downLinks: r
   return collectLinks({ call, members: [1, 2] }, NODES);
 }
 
+/** The states of n1's links to the member n2, and to n3, which is no member. */
 async function statesOf(...args: Parameters<typeof collect>) {
   const [own] = linksOf({ transport: "udp", nodes: await collect(...args) }).nodes;
   return own?.hears.map(({ links }) => links.map(({ state }) => state).join(" "));

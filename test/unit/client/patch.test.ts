@@ -1,4 +1,5 @@
-// What the turn of a patch means for a copy of a service on the drained node.
+// During a patch, each node in turn is drained and rebooted. Tests what the scheduler stops if a service is then found
+// on the drained node (n1), beside its working copy on n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

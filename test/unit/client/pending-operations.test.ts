@@ -87,6 +87,7 @@ test("the pending operations are incomplete while a member is silent, or has a l
   cluster.view([1, 2]);
   const { standing } = cluster.node(1).machine;
   const cib = element("cib", { admin_epoch: "0", epoch: "1", num_updates: "5" });
+  // n1 has update 5 of the CIB, and n2 has `numUpdates`. With undefined, n1 gives no result.
   const collect = (numUpdates: number | undefined) => {
     const { node } = rpcNetwork(2);
     const version = { adminEpoch: 0, epoch: 1, numUpdates: 5 };

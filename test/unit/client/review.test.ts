@@ -46,6 +46,7 @@ async function start(t: TestContext): Promise<{ node: FakeNode; cluster: Cluster
   return { node, cluster };
 }
 
+/** The risks in the change's review, each as "CODE SUBJECTS". */
 async function risks(change: Change | Promise<Change>): Promise<string[]> {
   const review = await (await change).review();
   return review.risks.map(({ code, subjects }) => `${code} ${subjects}`);
@@ -160,7 +161,7 @@ test("a resource that will not stop is named with its node", async (t) => {
   assert.match(risks[0]?.text ?? "", /^web will not stop on n1,/);
 });
 
-/** Each service may migrate. `operations` are those of db. */
+/** The CIB with live migration allowed for every service. `operations` are the <op> elements of db. */
 function migratable(operations = ""): string {
   const meta = `<meta_attributes id="defaults"><nvpair id="live" name="allow-migrate" value="true"/></meta_attributes>`;
   return CIB.replace("</configuration>", `<rsc_defaults>${meta}</rsc_defaults></configuration>`).replace(

@@ -21,7 +21,7 @@ function commit(cluster: FaultyCluster, result: EditResult): void {
   assert.equal(cluster.change(request).outcome, "done");
 }
 
-/** n1 is promoted. */
+/** A promotable clone on two nodes. n1 is promoted, and n2 has the promotion score `replicaScore` (null: none). */
 function pair(replicaScore: string | null, constraints = "", others = "") {
   const cluster = new FaultyCluster(PROMOTABLE + others, constraints);
   cluster.input(1, { type: "attribute", name: "master-db", value: "1000" });

@@ -12,7 +12,10 @@ function database(id: string, value?: string): Element {
   return element("primitive", { id, class: "ocf", provider: "systole", type: "mariadb" }, sets);
 }
 
-/** The value that `db` gets from a file, and the number of warnings. */
+/**
+ * Applies a file that defines `db` with `parameters` to a cluster that has the resources `existing` and a node of
+ * `release`. Returns [the value of siteDefaults, the number of warnings].
+ */
 function applied(existing: Element[], parameters: Values = {}, release = "0.3.0") {
   const cib = element("cib", {}, [
     element("configuration", {}, [element("resources", {}, existing)]),

@@ -10,7 +10,7 @@ import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 
-/** Any analysis reads its agent. */
+/** A resource that fails the test if it is analysed, because every analysis reads its class. */
 const TRIPWIRE: Element = {
   name: "primitive",
   attributes: {

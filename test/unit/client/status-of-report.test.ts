@@ -44,6 +44,7 @@ function shown(
   const status = statusOfReport(report(plugins, alertProblems));
   assert.deepEqual(status.plugins, plugins, "the JSON has it as data");
   const text = renderStatus(status, { width: 100, colour: false, unicode: false }).join(" ").replace(/\s+/g, " ");
+  // The first problem is always that the node has not joined.
   return { problems: status.problems.slice(1), text };
 }
 
@@ -101,6 +102,7 @@ test("advice is shown, and is no problem", () => {
 test("the disaster recovery steps are shown only after a long wait, or on request", () => {
   const released = { reason: `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.` };
   const reworded = { reason: "No quorum. Consider accept-loss.", advisesRecovery: true };
+  // `epochMs` is the node's uptime. A `seniority` of 0 means that the node has just started.
   const text = (epochMs: number, seniority: number, isFull = false, why: typeof released = reworded): string => {
     const members = [{ id: 1, incarnation: 1, featureLevel: 5, primaryNumber: 3, seniority }];
     const status = statusOfReport({

@@ -1,4 +1,5 @@
-// The verdict of commands that wait, on real node machines and virtual time.
+// Tests how a waiting command decides that its goal is reached or has failed (the class `Verdict`), on real node
+// machines and virtual time. `cluster.faults` makes operations fail: an entry is "VERB [RESOURCE [NODE]]".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -44,7 +45,9 @@ function change(cluster: FaultyCluster, make: (cib: Element) => EditResult) {
   return { before, after: edited.cib };
 }
 
-/** Makes a change, and polls as a command does. `text`: all that it would print. */
+/**
+ * Makes a change, and polls as a command does. Returns the final state, and all the text that the command would print.
+ */
 function wait(cluster: FaultyCluster, make: (cib: Element) => EditResult, goal: Goal) {
   const verdict = new Verdict(goal, change(cluster, make), EPOCH_MS + cluster.nowMs);
   const lines: string[] = [];
@@ -63,6 +66,7 @@ function expect({ state, text }: ReturnType<typeof wait>, wanted: "reached" | "f
   assert.match(text, pattern);
 }
 
+/** Sets the node attribute `name` to 1 on both nodes after `delayMs`. */
 function setLater(cluster: FaultyCluster, delayMs: number, name: string, dampeningMs = 0): void {
   for (const id of [1, 2])
     cluster.after(delayMs, () => cluster.input(id, { type: "attribute", name, value: "1", dampeningMs }));

@@ -1,4 +1,4 @@
-// The page's watchdog of the feed, on virtual time.
+// Tests, on virtual time, how the console's page detects that the server's feed of updates is silent or lags.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,6 +17,7 @@ test("a computer that wakes up knows it at the first tick", () => {
 });
 
 test("pings that arrive ever later are an outage; a clock that is wrong or drifts is none", () => {
+  // The number of the first ping that counts as an outage, or -1. The two clocks differ by an hour.
   const firstOutage = (extraMsPerPing: number): number => {
     const watchdog = new Watchdog(0);
     for (let ping = 0; ping < 100_000; ping += 1)

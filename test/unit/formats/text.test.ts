@@ -7,7 +7,7 @@ import { foreignFile } from "../../../runtime/formats/foreign.ts";
 import { parseJson, readJson } from "../../../runtime/formats/json.ts";
 import { readText, TextError } from "../../../runtime/formats/text.ts";
 
-const MOST = 4 * 1024 * 1024;
+const MAX_BYTES = 4 * 1024 * 1024;
 const XML = '<cib note="größer"/>';
 const declared = (encoding: string): string => `<?xml version="1.0" encoding="${encoding}"?>${XML}`;
 /** `<cib/>` and a newline, compressed with bzip2. */
@@ -18,7 +18,7 @@ const swapped = (text: string): Buffer => bytes(text, "utf16le").swap16();
 
 const refused = (input: Uint8Array, code: string, message: RegExp): void => {
   assert.throws(
-    () => readText(input, MOST),
+    () => readText(input, MAX_BYTES),
     (error) => error instanceof TextError && error.code === code && message.test(error.message),
   );
 };
@@ -34,14 +34,14 @@ test("every declared encoding is read, and the default is UTF-8", () => {
     [bytes(declared("utf-16")), declared("utf-16")],
     [gzipSync(XML), XML],
   ];
-  for (const [input, text] of saved) assert.equal(readText(input, MOST), text);
+  for (const [input, text] of saved) assert.equal(readText(input, MAX_BYTES), text);
   refused(bytes(XML, "latin1"), "not-utf8", /is not UTF-8 text\. Convert it/);
   refused(bytes(declared("x-klingon")), "unknown-encoding", /x-klingon.*iconv -f x-klingon/);
 });
 
 test("compressed files are decompressed, up to a limit", () => {
-  assert.equal(readText(Buffer.from(BZIP2, "hex"), MOST), "<cib/>\n");
-  refused(gzipSync(Buffer.alloc(MOST + 1)), "too-large", /more than \d+ bytes when decompressed/);
+  assert.equal(readText(Buffer.from(BZIP2, "hex"), MAX_BYTES), "<cib/>\n");
+  refused(gzipSync(Buffer.alloc(MAX_BYTES + 1)), "too-large", /more than \d+ bytes when decompressed/);
   refused(gzipSync(XML).subarray(0, 20), "packed-unreadable", /corrupt/);
   refused(Buffer.from(BZIP2, "hex").fill(0, 20, 30), "packed-unreadable", /corrupt/);
   refused(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "packed-unreadable", /xz -dk/);
@@ -58,7 +58,7 @@ test("a JSON error is reported with its position", () => {
   };
   for (const [text, message] of Object.entries(cases)) assert.throws(() => parseJson(text), { message });
   assert.throws(() => parseJson('{"a": [1, 2'), /the text ends too early/);
-  assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}', "utf16le"), MOST), { a: 1 });
+  assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}', "utf16le"), MAX_BYTES), { a: 1 });
 });
 
 test("files of other programs are identified, with a hint on how to get the CIB", () => {
@@ -71,7 +71,7 @@ test("files of other programs are identified, with a hint on how to get the CIB"
     ["Cluster Name: shop\nCorosync Nodes:\n", /pcs cluster cib/],
     ["Cluster Summary:\n  * Stack: corosync\n", /the status of a cluster/],
   ];
-  for (const [text, said] of files) assert.match(foreignFile(text) ?? "", said);
+  for (const [text, hint] of files) assert.match(foreignFile(text) ?? "", hint);
   assert.equal(foreignFile("<cib>"), undefined);
   assert.equal(foreignFile("hello"), undefined);
 });

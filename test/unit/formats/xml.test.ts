@@ -1,3 +1,4 @@
+// Tests the XML parser and formatter: round trips, comments, limits and hostile input.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatXml, parseXml, XmlError } from "../../../runtime/formats/xml.ts";

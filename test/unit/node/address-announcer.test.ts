@@ -22,7 +22,10 @@ function clusterOf(mode: string, memberIds: readonly number[], holders: readonly
   return { cib, standing: { ...standing, established: true } };
 }
 
-/** Returns a function that shows node 1 a state of the cluster, and returns what it announces then. */
+/**
+ * `mode` is the value of systole-unfenced. The returned function shows node 1 the members and the nodes that hold the
+ * address, and returns what node 1 then announces.
+ */
 function announcerIn(mode: string) {
   const host = clusterOf(mode, [1], []);
   const announced: string[] = [];

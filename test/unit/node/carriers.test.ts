@@ -15,7 +15,10 @@ function cibWith(meta, value) {
     <status><node_state id="1"><transient_attributes id="1"><instance_attributes id="s">${pair}</instance_attributes></transient_attributes></node_state></status></cib>`);
 }
 
-/** A node in virtual time, whose updates are committed at once. */
+/**
+ * A node in virtual time, whose updates are committed at once. `published` has each write of the carrier attribute as
+ * "TIME VALUE", where null deletes it. `toggle` flips the carrier at the given times; it starts up.
+ */
 function start({ meta = FOLLOWS } = {}) {
   const published: string[] = [];
   const timers = new Set<{ atMs: number; call: () => void }>();

@@ -16,7 +16,7 @@ import { createMessageCodec } from "../../../runtime/protocol/codec-message.ts";
 import type { AgentCall } from "../../../runtime/services/calls.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
 
-/** The main thread ticks at a sixth of this interval. */
+/** Gives the longest turn of the main thread, 500 ms. A hang of more than two turns counts as a stall. */
 const MAIN_SILENCE_MS = 6_000;
 
 const LONGEST_LEAVE_MS = 30_000;
@@ -32,7 +32,11 @@ const call: AgentCall = {
 };
 const change = { id: "c1", edits: [], who: "me", why: "test" };
 
-/** A node whose machine returns the scripted effects for each type of input. */
+/**
+ * A node whose machine returns the scripted effects for each type of input. The test plays the network thread through
+ * `events`. `inputs` records what the machine gets, `told` what the network thread and the plugins are told, `expected`
+ * each start of the idle agents, and `ends` the exits.
+ */
 function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], readonly NodeEffect[]>> = {}) {
   const inputs: NodeInput[] = [];
   const told: string[] = [];

@@ -1,4 +1,5 @@
-// The fault boundary: what disables an observer, what that releases, and when it restarts.
+// An observer is a part of the node that decides nothing, so its exceptions must not end the node. Tests what disables
+// an observer, what that releases, and when the observer restarts.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

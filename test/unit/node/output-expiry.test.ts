@@ -9,6 +9,7 @@ const cib = parseXml(
   '<cib><configuration><resources><primitive id="web"/><clone id="all"><primitive id="db"/></clone></resources></configuration></cib>',
 );
 
+/** The instances whose output may expire on a member with or without quorum (`primary`), or on a remote node. */
 function expiredWith(primary: boolean | "remote"): string[] {
   const expired: string[] = [];
   const due: (() => void)[] = [];

@@ -20,6 +20,7 @@ function cibOf(configuration: Element, attributes: Readonly<Record<string, strin
 test("a lost carrier announces resources; a new configuration, reports and scores do not", () => {
   let count = 0;
   const demand = new PluginDemand({ keepReady: () => undefined, expectResources: async () => void count++ });
+  // Whether this CIB makes the node expect resources, and so start its idle agents.
   const announces = (cib: Element): boolean => {
     const before = count;
     demand.changed(cib, undefined);

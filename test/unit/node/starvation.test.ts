@@ -1,4 +1,5 @@
-// When a silent main thread is given up: the watch of its waits for a core, together with the membership machine.
+// A node stops its heartbeats when its main thread hangs, but time spent waiting for a CPU core is excused. Tests
+// `watchStarvation` together with the membership machine.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { mainThreadTimes, type ThreadTimes, watchStarvation } from "../../../run
 const TIMING = { heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, mainSilenceMs: 3_000 };
 const STEP_MS = 10;
 
-/** The time at which the node stops its heartbeats. */
+/** The time at which the node stops its heartbeats. `timesAt` gives the kernel's statistics of the main thread. */
 function givenUpMs(timesAt: (nowMs: number) => ThreadTimes | undefined, keepalivesMs = [0]): number {
   const machine = new Membership({ ...TIMING, self: 1, incarnation: 1, featureLevel: 1, peers: [], links: 1 });
   const timers = new Map<() => void, number>();
@@ -42,6 +43,7 @@ function givenUpMs(timesAt: (nowMs: number) => ThreadTimes | undefined, keepaliv
   return nowMs;
 }
 
+/** A thread that is always runnable, and gets this share of a core. */
 const computing = (share: number) => (nowMs: number) => ({ cpuMs: share * nowMs, queuedMs: 0, isRunnable: true });
 const blocked = () => ({ cpuMs: 0, queuedMs: 0, isRunnable: false });
 const unknown = () => undefined;

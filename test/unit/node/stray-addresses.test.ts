@@ -13,6 +13,9 @@ const VIP = "192.0.2.10";
 const AGENT = 'class="ocf" provider="systole" type="ip-address"';
 const REMOVED = ["warn", "stop", "announce on n1"];
 
+/**
+ * `holder` is the id of the node that runs the virtual IP, and `paused` that of a node in maintenance. 0 is no node.
+ */
 function cibOf({ holder = 1, address = `${VIP}/24 2001:DB8:0::10`, meta = "a=b", paused = 0, ids = ["vip"] } = {}) {
   const [name, value] = meta.split("=");
   const resources = ids.map(
@@ -32,7 +35,10 @@ function cibOf({ holder = 1, address = `${VIP}/24 2001:DB8:0::10`, meta = "a=b",
   );
 }
 
-/** The guard of n2. No stop changes its addresses. */
+/**
+ * The guard on n2. `show` reports an address on an interface, where it stays even after a stop. `advance` lets the time
+ * for a confirmation pass, and returns what the guard has done.
+ */
 function standby(cib = cibOf(), isOnline = true) {
   const world = { cib, nowMs: 0 };
   const done: string[] = [];

@@ -1,4 +1,5 @@
-// When a node looks for stray copies, which findings count, and what the status and the alerts make of them.
+// A stray copy is a service that runs on a node where the cluster has it stopped. Tests when a node looks for stray
+// copies, which findings count, and what the status and the alerts make of them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +26,9 @@ function history(id, { operation = "monitor", rc = 7, expected = rc, intervalMs 
     call-id="${callId}" op-status="0" rc-code="${rc}" transition-key="1:1:${expected}:x"/></lrm_resource>`;
 }
 
-/** Without `histories`, each primitive was probed and found stopped. */
+/**
+ * Without `histories`, each primitive was probed and found stopped. `value` is the attribute with the node's findings.
+ */
 function cibOf({ resources, constraints = "", properties = {}, attributes = {}, histories }, value) {
   const probed = [...resources.matchAll(/<primitive id="([^"]+)"/g)].map(([, id]) => history(id)).join("");
   const record = value === null ? {} : { "systole-preflight": value.replaceAll('"', "&quot;") };
@@ -38,7 +41,10 @@ function cibOf({ resources, constraints = "", properties = {}, attributes = {}, 
     </node_state></status></cib>`);
 }
 
-/** A node in virtual time, on which every agent finds its service running. Each call takes 10 ms. */
+/**
+ * A node in virtual time. Each call of an agent takes 10 ms, and finds the state `node.answer()`, at first "running".
+ * `node.asked` has the searches, and `node.overlaps` counts concurrent calls for one resource.
+ */
 function start(cluster) {
   const timers = new Set<{ atMs: number; call: () => void }>();
   const node = {
@@ -223,6 +229,7 @@ test("a unit that the cluster runs here under another id is no copy", async () =
 test("a report lasts without an answer, and ends with the copy or with an operation, with one alert each", async () => {
   const node = start({ resources: unit("app") });
   const tracker = new StrayAlerts(1);
+  // One entry for each new alert: true if it reports a failure, false if it reports the end of one.
   const pages = () => tracker.changes(node.host.cib).map((change) => isFailureAlert(strayChanged(change)));
   assert.deepEqual([await node.round(), pages()], [["app"], [true]]);
 
@@ -250,6 +257,7 @@ test("only the rounds that wake idle agents are full, and only doctor asks scrip
   assert.deepEqual(asked(), ["app full"]);
 
   node.answer = () => "running";
+  // With `true`, the refresh also asks scripts, as doctor does.
   const [found] = await Promise.all([node.preflights.refresh(true).then(node.strays), node.pass(5_000)]);
   assert.deepEqual(found, ["app", "lsb", "ocf"]);
 

@@ -33,6 +33,10 @@ const quorumState = (members: number, quorate: boolean, primary = quorate): Quor
 /** Waits until the callbacks of settled promises have run. */
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
+/**
+ * `world.arrives` says whether notifications reach systemd, and `world.pulse` whether the network thread responds.
+ * `since` returns the notifications since its last call, and `turn` advances the clock.
+ */
 function begin(t: TestContext, watchdogMs?: number, hasText = true) {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const notified: string[] = [];

@@ -1,4 +1,5 @@
 // Tests that a setting which an earlier release ignored stays dormant after the upgrade, until it is set again.
+// The properties in FORMED mark a CIB as that of an existing cluster, as opposed to a file.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -34,6 +35,7 @@ function changed(previous: Element, result: EditResult): Element {
   return admitted;
 }
 
+/** Settings that an earlier release ignored: the name, a value, and a check of whether it is in effect. */
 const LATE: readonly (readonly [string, string, (properties: Properties) => boolean])[] = [
   ["shutdown-lock", "true", ({ shutdownLock }) => shutdownLock],
   ["stonith-watchdog-timeout", "20s", ({ watchdogsFence }) => watchdogsFence],
@@ -45,14 +47,14 @@ const LATE: readonly (readonly [string, string, (properties: Properties) => bool
   ["stop-removed-actions", "false", ({ cancelRemoved }) => !cancelRemoved],
 ];
 
-for (const [name, value, counts] of LATE) {
+for (const [name, value, isInEffect] of LATE) {
   test(`${name}=${value} is dormant only where an earlier release has stored it`, () => {
     const file = { properties: { [name]: value }, devices: "" };
     const stored = cibOf({ ...file, properties: { ...FORMED, ...file.properties } });
     const command = `systole property set ${name} ${value}`;
     const stateOf = (cib: Element) => {
       const isReported = statusWithProblems(cib).problems.some((text) => text.includes(command));
-      assert.notEqual(counts(read(cib)), isReported);
+      assert.notEqual(isInEffect(read(cib)), isReported);
       return isReported ? "dormant" : "active";
     };
 

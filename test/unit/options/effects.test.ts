@@ -56,6 +56,10 @@ function isReported({ parts }: Table, name: string, value: string): boolean {
   return settingsWithoutEffect(configurationAt(cib, momentAt(0))).some((text) => text.includes(name));
 }
 
+/**
+ * Runs the scenario without the option and with each of its values, and compares the outcomes with `unset` and
+ * `values`. A value that changes nothing must be reported, unless it is the default or is listed in `implied`.
+ */
 async function checkOption(table: Table, name: string, { run, unset, values, implied = [] }: Scenario): Promise<void> {
   const kind = table.kinds[name];
   if (kind?.words !== undefined && kind !== LOOSE_BOOLEAN)

@@ -10,6 +10,7 @@ import { Running } from "./running.ts";
 
 const RELEASE = "systole resource cleanup web --node n2";
 
+/** A cluster in which n2 has shut down, and web is locked to it. */
 function locked(): Running {
   const cluster = Running.settled({ properties: { "shutdown-lock": "true" }, constraints: prefers("web", "n2") });
   assert.deepEqual(cluster.stop(2).where("web"), []);

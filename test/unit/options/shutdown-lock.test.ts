@@ -17,7 +17,9 @@ import { Running } from "./running.ts";
 
 const RELEASE = "systole resource cleanup --node";
 
-/** web runs on `host`, which has been stopped; db runs on n3. n1 is the coordinator at first. */
+/**
+ * A cluster in which web ran on the node `host`, which has since shut down. db runs on n3, and n1 was the coordinator.
+ */
 function stopped(host: number, properties: Values = {}): Running {
   const cluster = Running.settled({
     properties: { "shutdown-lock": "true", ...properties },

@@ -1,3 +1,4 @@
+// Tests long work that yields to the event loop in time slices, and queues of tasks by key.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eachInSteps, ITEMS_PER_STEP } from "../../../runtime/model/steps.ts";
@@ -17,6 +18,7 @@ test("on a busy thread it gets as much time as the others, within a bound", asyn
   let nowMs = 0;
   let ownMs = 0;
   const turnsMs: number[] = [];
+  // How long other tasks keep the thread between two slices. `turnsMs` collects the lengths of the slices.
   const othersMs = [25, 1_000, 0, 0];
   function* work() {
     while (othersMs.length > 0) {

@@ -1,3 +1,4 @@
+// Tests the table of error codes, and the exit codes of refusals.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// The edge to stdout and stderr, and the size of a terminal.
+// Tests the escaping of control characters on stdout and stderr, and the size of a terminal.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createFlagPolicy } from "../../../runtime/os/processes/v8-flags.ts";
 
+/** A load of `usedMs` of CPU time in each of so many seconds. */
 const lasting = (seconds: number, usedMs: number) => Array<number>(seconds).fill(usedMs);
 
-/** The seconds in which the flag changes, for this CPU time in each second. */
+/** The seconds at which `flag` is switched on or off. `seconds` has the CPU time used in each second, in ms. */
 function switches(seconds: readonly number[], flag = "optimize-for-size", hasLargeWork = false): number[] {
   const policy = createFlagPolicy();
   let cpuMs = 0;

@@ -1,3 +1,4 @@
+// Tests `yieldCpu`, with which a thread that never sleeps gives up its core briefly, by a call of `Atomics.wait`.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";

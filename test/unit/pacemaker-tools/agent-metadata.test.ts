@@ -1,4 +1,5 @@
-// Lists, metadata and validation of agents without a node, and the metadata of the daemons.
+// Tests how Pacemaker's tools list, describe and validate agents without a node, and the metadata of its daemons. The
+// provider "lab" has the shell script AGENT.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// The tools for attributes, nodes and tickets on a running cluster, here an imitation, and where they differ from
-// Pacemaker's on purpose.
+// Tests Pacemaker's tools for attributes, nodes and tickets against a fake node, and where they differ from Pacemaker's
+// on purpose. A call's `placement` says whether it runs inside the node or in a separate process.
 
 import assert from "node:assert/strict";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -21,7 +21,11 @@ import { callTool } from "./call-tool.ts";
 
 const unused = () => assert.fail("A quick call does not need this.");
 
-/** The node n1. Transient attributes reach the CIB at its second next read, unless they are dampened. */
+/**
+ * The node n1. `agent` runs a command line as the agent of db:0, and `operator` as a user. `sent` has the transient
+ * updates as [node, name, value, dampening]. Unless it is dampened, an update reaches the CIB at the second read after
+ * it.
+ */
 function runningNode(xml = ATTRIBUTES_CIB) {
   let cib = parseXml(xml);
   const sent: unknown[][] = [];

@@ -47,6 +47,7 @@ test("an arbiter that is unreachable, or has refused its vote, adds none", () =>
 });
 
 test("a silent link is disconnected, and so is every link of an absent node", () => {
+  // In the brief form, each link has a character for each node: "n" is this node, 3 connected and 1 disconnected.
   const states = (members: readonly number[]) => formatLinks(reportOf(members, true), [0, 1], true).match(/n\d/g);
   assert.deepEqual(states([1, 2]), ["n3", "n1"]);
   assert.deepEqual(states([1]), ["n1", "n1"]);

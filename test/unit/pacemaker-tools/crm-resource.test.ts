@@ -10,6 +10,7 @@ import { failedTargets } from "../../../runtime/pacemaker-tools/resource/cleanup
 import { clusterOf, requireResource } from "../../../runtime/pacemaker-tools/resource/state.ts";
 import { cibFile, RESOURCE_CIB } from "./resource-fixture.ts";
 
+/** The ids of the constraints that moves and bans have left in a CIB. */
 const moves = (text: string): string[] =>
   [...text.matchAll(/<rsc_location id="(cli-[^"]*)"/g)].map(([, id]) => id ?? "");
 

@@ -16,6 +16,7 @@ const STATES = {
   down: 'in_ccm="false" expected="down"',
 };
 
+/** A status in which n2 has this state. Each of `records` overrides a successful fence of n2 at FAILED_MS. */
 function report(state: keyof typeof STATES, records: readonly Partial<FenceRecord>[] = [], primary = true) {
   const members = state === "online" ? [1, 2] : [1];
   return reportOf(members, primary, {
@@ -24,6 +25,7 @@ function report(state: keyof typeof STATES, records: readonly Partial<FenceRecor
   });
 }
 
+/** A request to fence n2, which DLM lost at FAILED_MS. The second argument of `next` is the time since the request. */
 const begin = () => new DlmFence("n2", FAILED_MS, 0);
 
 test("a node that was fenced after its failure is not fenced again, even if it is back", () => {

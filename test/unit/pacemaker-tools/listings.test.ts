@@ -64,6 +64,7 @@ function clusterOf(resources: string, ...states: string[]) {
 }
 
 const DETAILS = "crm_mon -1rR --include=none,resources";
+/** The state of each listed resource, such as "Started n1". */
 const conditions = (text: string): string[] => text.match(/(?<=\):\t ).*/g) ?? [];
 const running = (id: string): string => history(id, "start 0");
 const stopped = (id: string): string => history(id, "monitor 7");

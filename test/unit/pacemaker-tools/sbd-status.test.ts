@@ -13,7 +13,7 @@ const pair = (name: string, value: string) => `<nvpair id="${name}" name="${name
 const device = (pairs = "") =>
   `<primitive id="dog" class="stonith" type="systole:watchdog"><instance_attributes id="set">${pairs}</instance_attributes></primitive>`;
 
-/** Only n1 has promised a reset. */
+/** The lines "NODE: INSTALLED | ENABLED | RUNNING". Only n1 has armed its watchdog. */
 function rows({ resources = device(), properties = "", members = [1, 2], hasQuorum = true }): string[] {
   const cib = parseXml(`<cib><configuration>
     <crm_config><cluster_property_set id="options">${properties}</cluster_property_set></crm_config>

@@ -30,8 +30,8 @@ function bundledText(): string {
 }
 
 test("the build lists the licence of every bundled library", () => {
-  // Neither comes from the bundler's metafiles. Only the first has indirect dependencies, and only the second covers
-  // the console.
+  // Find the libraries without the bundler's metafiles. The source maps include indirect dependencies; the imports
+  // cover the console.
   const mapped = packagesIn("dist", /\.map$/, SOURCE_PATH);
   const imported = packagesIn("runtime", /^(?!packaging\/).*\.tsx?$/, IMPORT).filter((name) => name !== "esbuild");
   assert.ok(mapped.includes("sonic-boom") && imported.includes("preact"));

@@ -1,3 +1,4 @@
+// Tests the text form of the token with which a new node joins.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatToken, readToken } from "../../../runtime/protocol/joining.ts";

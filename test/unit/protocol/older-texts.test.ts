@@ -1,3 +1,5 @@
+// Events of nodes below feature level 8 do not name their plugin in a field, so it is read from their text. The last
+// argument of `isAboutVersionOf` is the node's feature level.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isAboutVersionOf } from "../../../runtime/protocol/older-texts.ts";

@@ -1,4 +1,5 @@
-// The daemon's requests while its owner changes, over real links between two ends in this process.
+// Tests the requests of a remote node's daemon while its owner (the member that holds its connection) changes. The
+// links are real, with both ends in this process.
 
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
@@ -17,6 +18,7 @@ import { runs } from "../../runs.ts";
 
 const never = () => new Promise<never>(() => {});
 
+/** A link to an owner that answers with `handlers`. `near` is the daemon's end of the stream, and `far` the owner's. */
 function connect(handlers: LinkHandlers) {
   const end = (other: () => Duplex): Duplex =>
     new Duplex({

@@ -29,6 +29,7 @@ async function stateOf(answer: Promise<unknown>): Promise<string | undefined> {
   return result?.state === "running" && result.report?.degraded !== undefined ? "degraded" : result?.state;
 }
 
+/** A world in which a process with this command line already runs, and listens on every address. */
 function worldWith(command: string, options: FakeWorldOptions = {}): FakeWorld {
   return createFakeWorld({
     processes: [{ identity, environment: {}, command: command.split(" "), addresses: "all" }],
@@ -36,7 +37,7 @@ function worldWith(command: string, options: FakeWorldOptions = {}): FakeWorld {
   });
 }
 
-/** A context whose searches have these facts. */
+/** A context in which every process that `findCopies` finds has these additional properties. */
 function reporting(world: FakeWorld, facts: Partial<DaemonCopy>) {
   const ctx = world.context(params);
   const { findCopies: find = assert.fail() } = ctx.daemon;
@@ -86,6 +87,7 @@ test("contradictory declarations are refused", () => {
   for (const mistake of mistakes) assert.throws(() => define(mistake), { code: "plugin-manifest" });
 });
 
+// `answers` says whether the health check passes, `state` is the monitor's result, and `isKilled` the effect of a stop.
 for (const [title, command, answers, state, isKilled] of [
   ["the same command", "shop -p 80", false, "failed", true],
   ["the same program on the address", "shop -c /etc/shop", false, "failed", true],

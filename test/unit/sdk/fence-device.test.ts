@@ -15,6 +15,7 @@ test("a machine is off when none of its supplies has power; an unknown state is 
 });
 
 test('"off" needs a second reading, and any other state is accepted at once', async () => {
+  // Returns the result, and how many of the device's `answers` were left unread.
   const read = async (...answers: Power[]): Promise<readonly [Power, number]> => {
     const power = await readOffTwice(async () => answers.shift() ?? "unknown");
     return [power, answers.length];

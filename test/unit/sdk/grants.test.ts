@@ -1,4 +1,4 @@
-// The matcher that the host and the kit share, for listeners, Unix sockets, directories and the shell.
+// Tests the matcher of permissions, which the plugin host shares with the conformance test kit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
 import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts";
 
-/** The manifest line that the kit reports as missing; undefined if it allows the call. */
+/** The permission that the call `name(...args)` lacks, as a line for the manifest. Undefined if the call is allowed. */
 function missing(permissions: Permissions, name: string, ...args: unknown[]): string | undefined {
   const message = missingPermission({ name, args, trace: new Error(name) }, permissions, {
     host: "2001:db8::1",

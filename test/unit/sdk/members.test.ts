@@ -1,4 +1,5 @@
-// Tests that the unknown members of a definition are named, by the node and by the kit, and that helpers are not.
+// Tests that a node and the conformance test kit name the unknown members of a plugin's definition, such as typos, but
+// not the helper functions that the definition uses.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +18,7 @@ const nothing = async (): Promise<undefined> => undefined;
 const daemon = (more: object) => defineDaemon({ ...COMMON, command: "shop", address: "127.0.0.1:80/tcp", ...more });
 const manifestOf = (plugin: unknown) => checkManifest(summarize(plugin, PLUGIN_KINDS, API_VERSIONS), "It");
 
-/** Each as its path, and the suggestion if there is one. */
+/** Each unknown member as its path, followed by the suggested replacement if there is one. */
 function found(kind: string, spec: unknown): string[] {
   return unknownMembers(kind, spec).map((text) => text.match(/(?<=")[a-z][\w.]*(?=")|defineDaemon/g)?.join(" ") ?? "");
 }

@@ -8,7 +8,7 @@ import dummy from "../../../plugins/agents/dummy.ts";
 import { loadAsNode } from "../../../sdk/testing/conformance/load.ts";
 import sinkSource from "../../../templates/alert/example-alert.ts";
 import arbiterSource from "../../../templates/arbiter/example-arbiter.ts";
-import compares, { setup } from "../../conformance/planted/arbiters/compares-by-itself.ts";
+import faultyArbiter, { setup } from "../../conformance/planted/arbiters/compares-by-itself.ts";
 
 // Only in their bundles does the standard `fetch` reach the fake world.
 const { plugin: sink } = await loadAsNode(sinkSource, sinkSource.spec.deliver);
@@ -87,10 +87,10 @@ test("of two partitions, only the one with the arbiter's vote continues", async 
 });
 
 test("an arbiter that votes for both partitions causes a split brain, which is detected", async () => {
-  // Both ask at the same moment only if neither runs more than the other.
+  // Both nodes ask the arbiter at the same moment only if they run the same number of services.
   const resources = { web, shop: { agent: dummy, prefers: "n2" } };
   const runScenario = async (seed: number): Promise<void> => {
-    const bad = { arbiter: compares, ...setup };
+    const bad = { arbiter: faultyArbiter, ...setup };
     const cluster = await testCluster({ ...twoPartitions(seed), resources, arbiter: bad, fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();
@@ -100,6 +100,7 @@ test("an arbiter that votes for both partitions causes a split brain, which is d
   assert.notEqual(errors.length, 0);
   for (const error of errors) assert.match(error, /^Error: (web|shop) is active on n1 and n2\.\n/);
   for (const seed of SEEDS) {
+    // With a correct arbiter, the same scenario has no split brain.
     const cluster = await testCluster({ ...twoPartitions(seed), resources, fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();

@@ -5,6 +5,10 @@ import { test } from "node:test";
 import { defineDaemon, Type } from "systole/sdk";
 import { testCluster } from "systole/testing";
 
+/**
+ * Starts a promotable store and waits for its primary. `functions` returns further members of the agent's definition;
+ * it gets `role`, which reports a node's true role. `calls` collects later promotions and demotions.
+ */
 async function store(functions: (role: (ctx) => Promise<string>) => object) {
   const primaries = new Set<string>();
   const calls: string[] = [];

@@ -1,3 +1,4 @@
+// Tests the redaction of an agent's traced calls before the console shows them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { redactedCall } from "../../../runtime/web/trace-routes.ts";

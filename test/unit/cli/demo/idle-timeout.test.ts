@@ -15,15 +15,15 @@ function passMinutes(minutes: number, eachSecond: () => void): void {
 }
 
 test("the timeout expires a minute after the last progress, however late that is", () => {
-  let [moved, ended] = [0, false];
+  let [progress, ended] = [0, false];
   onTimeout(
-    () => moved,
+    () => progress,
     () => {
       ended = true;
     },
   );
   passMinutes(5, () => {
-    moved += 1;
+    progress += 1;
   });
   assert.equal(ended, false);
   passMinutes(2, () => undefined);
@@ -31,14 +31,14 @@ test("the timeout expires a minute after the last progress, however late that is
 });
 
 test("endless activity times out too; a cancelled timeout never fires", () => {
-  let [moved, ended] = [0, false];
-  const move = (): number => {
-    moved += 1;
-    return moved;
+  let [progress, ended] = [0, false];
+  const advance = (): number => {
+    progress += 1;
+    return progress;
   };
-  const forget = onTimeout(move, () => assert.fail("it was forgotten"));
-  forget();
-  onTimeout(move, () => {
+  const cancel = onTimeout(advance, () => assert.fail("it was forgotten"));
+  cancel();
+  onTimeout(advance, () => {
     ended = true;
   });
   passMinutes(21, () => undefined);

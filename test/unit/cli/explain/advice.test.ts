@@ -27,7 +27,7 @@ import { FakeNode } from "../fake-node.ts";
 
 const RUNS = runs(25);
 const SEED = 20261220;
-/** These commands go through the node's services, which write the edits of that part of the advice. */
+/** These commands need the node's services, which the fake node lacks. The test applies the advice's edits instead. */
 const VIA_SERVICES = / cleanup | --transient/;
 
 const plan: Planner = (cib, request) =>
@@ -44,7 +44,9 @@ function splitShellLine(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
 }
 
-/** Runs the advised commands. Returns whether there were any. */
+/**
+ * Applies the advice for one goal, and checks its predicted effects. Returns how many commands it ran through the CLI.
+ */
 async function follow(cib: Element, resource: string, where: string, goal: Goal): Promise<number> {
   const { change } = smallestChange({ cib, resource, node: where, goal, schedule: plan });
   if (change === undefined) return 0;

@@ -1,4 +1,5 @@
-// The code table lists exactly the codes that are recorded.
+// The tables of reason codes and wait codes list exactly the codes that the scheduler's explanations use. The test
+// finds those codes by searching the source.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -24,9 +25,9 @@ const PLACES = [
   /: \[\s*"([a-z-]+)",\s+\(/g,
 ];
 
-const inside = texts(EXPLAIN);
+const sources = texts(EXPLAIN);
 const recorded = new Set(
-  PLACES.flatMap((place) => inside.flatMap((text) => [...text.matchAll(place)].flatMap((match) => match[1] ?? []))),
+  PLACES.flatMap((place) => sources.flatMap((text) => [...text.matchAll(place)].flatMap((match) => match[1] ?? []))),
 );
 
 test("each code that is recorded is in the table", () => {
@@ -36,7 +37,7 @@ test("each code that is recorded is in the table", () => {
 });
 
 test("each code of the tables is recorded somewhere", () => {
-  const all = inside.join("\n");
+  const all = sources.join("\n");
   const unused = [...Object.keys(REASON_CODES), ...Object.keys(WAIT_CODES)].filter(
     (code) => !all.includes(`"${code}"`),
   );

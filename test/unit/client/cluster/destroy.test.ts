@@ -11,7 +11,7 @@ import { initCluster } from "../../../../runtime/client/cluster/setup.ts";
 import { saveExitReason } from "../../../../runtime/os/exit-reason.ts";
 import { bootId } from "../../../../runtime/os/processes/proc.ts";
 
-/** The configuration is in `etc`, and the state in `var`. */
+/** Creates the files of n1 in a cluster of `nodes` nodes: the configuration in `etc`, and the state in `var`. */
 async function begin(t: TestContext, nodes = 1) {
   const root = mkdtempSync(join(tmpdir(), "systole-destroy-"));
   t.after(() => rmSync(root, { recursive: true }));

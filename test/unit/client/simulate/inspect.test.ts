@@ -13,6 +13,7 @@ interface Parts {
   readonly sections?: string;
 }
 
+/** The codes of the errors in a CIB with these parts. `inside` is the content of the primitive "a". */
 function codesOf(parts: Parts): string[] {
   const xml = `<cib validate-with="${parts.schema ?? "pacemaker-4.0"}"><configuration>
     <crm_config><cluster_property_set id="p"><nvpair id="p-s" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>

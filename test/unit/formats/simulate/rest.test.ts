@@ -25,7 +25,7 @@ const SCENARIOS = {
   unfencing: "primitive device stonith:fence_scsi meta provides=unfencing; primitive app",
 };
 
-/** The members have numbers as ids, as in Systole. */
+/** Builds a CIB from the lines of `cibFromLines`. The members get numeric ids, as in Systole. */
 function cibOf(text: string): Element {
   const numbered = (part: Element): Element => {
     const id = /^n(\d)$/.exec(part.attributes["id"] ?? "")?.[1];
@@ -40,7 +40,7 @@ for (const [name, text] of Object.entries(SCENARIOS)) {
       const { schedule, after } = simulate(cib, OPTIONS);
       assert.notDeepEqual(schedule?.summary, []);
       const next = simulate(after, OPTIONS).schedule?.summary;
-      // What a fenced remote node prefers returns once it is connected again.
+      // Ignore moves to the remote node: a resource that prefers a fenced remote node returns when it reconnects.
       assert.deepEqual(
         next?.filter(({ verb, detail }) => verb !== "Move" || !detail.endsWith("far")),
         [],

@@ -1,3 +1,4 @@
+// Tests how a simulation applies a transition to the CIB's status, and how it draws the transition for Graphviz.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dotText } from "../../../../runtime/formats/simulate/dot.ts";
@@ -43,6 +44,7 @@ function chain(...actions: readonly Action[]): TransitionGraph {
   return { clusterDelayMs: 0, stonithTimeoutMs: 0, batchLimit: 0, attributes: {}, synapses };
 }
 
+/** Each of `specs` injects a result, as "RESOURCE_OPERATION_INTERVAL@NODE=CODE". */
 function run(graph: TransitionGraph, ...specs: readonly string[]) {
   const failures = specs.flatMap((text) => parseOperationSpec(text) ?? []);
   return runTransition(CIB, graph, { nowEpochSeconds: 100, md5Hex, startFailureFatal: true, failures });

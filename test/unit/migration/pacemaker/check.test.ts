@@ -1,4 +1,5 @@
-// `systole migrate check` on surveys. test/interop/migration-plans.test.ts has the real crm_simulate.
+// Tests `systole migrate check` on surveys, which are what the command has read from a Pacemaker cluster (surveys.ts).
+// test/interop/migration-plans.test.ts uses the real crm_simulate.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,6 @@
-// The conversion of surveyed Pacemaker clusters, and back.
+// Tests the conversion of a Pacemaker cluster to Systole, and back. Its input is a survey: what `systole migrate` has
+// read from the cluster (surveys.ts). `blockers` and `differences` list the codes that do, and do not, stop the
+// migration.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -256,7 +258,7 @@ test("a finding quotes no password", async () => {
   assert.match(findings.find(({ code }) => code === problem.code)?.text ?? "", /^"\*+" is odd$/);
 });
 
-/** The CIB of the running Systole cluster: with records of its own, and with Pacemaker's status. */
+/** The CIB of the running Systole cluster: the converted CIB with Systole's records, and with Pacemaker's status. */
 function running({ cib }: Conversion, survey: Survey, edit = (xml: string) => xml): Element {
   const records = `<cluster_property_set id="systole-cluster">${pairs("s", { "systole-voters": "1:1" })}</cluster_property_set>`;
   const configured = parseXml(edit(formatXml(cib).replace("</crm_config>", `${records}</crm_config>`)));

@@ -1,4 +1,6 @@
-// Tests the steps of a handover against fake machines, and its judgements of CIBs and plans.
+// Tests the handover of running services from one cluster manager to the other: its steps, on fake machines, and its
+// checks of CIBs and plans. A machine's `fuse` counts down to an interruption of the command. `cluster.newState` says
+// who holds the new manager in maintenance: the "handover", an "operator", or "none".
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Announced lists as datagrams.
+// Tests how an announced list of nodes is split into datagrams and reassembled.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -20,6 +20,7 @@ function files(t: TestContext): KeyFiles {
   return new KeyFiles(join(directory, "key"));
 }
 
+// A step returns undefined on success, and otherwise the reason. Likewise, `decrypt` returns a string if it fails.
 const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
   (keys) => keys.learn(FINGERPRINT, NEW),
   (keys) => keys.use(FINGERPRINT),

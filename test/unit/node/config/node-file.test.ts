@@ -1,3 +1,4 @@
+// Tests edits of a node's file that keep the rest of its text, and the older spellings of its keys.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseConfig } from "../../../../runtime/node/config/config.ts";

@@ -13,6 +13,7 @@ const CIB = parseXml(`<cib><configuration><nodes><node id="1" uname="n1"/></node
 <primitive id="web" class="ocf" provider="systole" type="nginx"/>
 </resources><constraints><rsc_location id="ban" rsc="elsewhere" node="n1" score="-INFINITY"/></constraints></configuration></cib>`);
 
+/** The commands advised for n1 when systemd reports this UnitFileState and SubState for every unit. */
 async function commandsFor(fileState: string, subState: string): Promise<string[]> {
   const boot = fileState === "enabled" ? "multi-user.target" : "";
   const show = (name: string) =>

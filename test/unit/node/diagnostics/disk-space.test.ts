@@ -13,7 +13,7 @@ function cibWith(value: string | null) {
     </instance_attributes></transient_attributes></node_state></status></cib>`);
 }
 
-/** The values published while the disk shows these figures, one for each poll. */
+/** The values published for these polls, each the free MiB, an "error" or a "rejoin". A rejoin erases the attribute. */
 async function published(polls: readonly (number | "error" | "rejoin")[]): Promise<(string | null)[]> {
   const values: (string | null)[] = [];
   const host = {

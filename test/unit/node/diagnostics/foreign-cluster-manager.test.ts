@@ -1,3 +1,5 @@
+// Tests the detection of Pacemaker or Heartbeat on the same machine. That is a warning, but the node refuses to start
+// if both managers have the same address, disk or service.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -22,6 +24,7 @@ const cib = (...resources: readonly string[]): string =>
 
 const DISKS: Readonly<Record<string, string>> = { "/dev/disk/by-uuid/1111": "/dev/dm-1", "/dev/vg/data": "/dev/dm-1" };
 
+/** A fake machine with these files, on which the program `running` has the pid 12. */
 function machine(running: string | undefined, files: Readonly<Record<string, string>> = {}): MachineProbe {
   return {
     *processOf(name) {

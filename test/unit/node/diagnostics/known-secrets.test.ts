@@ -21,6 +21,7 @@ function cibWith(parameters: Readonly<Record<string, string>>) {
     <instance_attributes id="set">${pairs.join("")}</instance_attributes></primitive></resources></configuration></cib>`);
 }
 
+/** An entry of the configuration's history that `back` would undo. */
 function past(back: CibChange): PastChange {
   const version = { adminEpoch: 0, epoch: 1, numUpdates: 0 };
   const patchset = (...changes: CibChange[]) => ({ source: version, target: version, changes });
@@ -28,6 +29,7 @@ function past(back: CibChange): PastChange {
   return { ...about, patch: { forth: patchset(), back: patchset(back) } };
 }
 
+/** Secrets that track a store with this history, in which the resource db has these parameters. */
 function following(parameters: Readonly<Record<string, string>>, history: readonly PastChange[] = []) {
   const store = { cib: cibWith(parameters), history };
   const secrets = new KnownSecrets();

@@ -1,4 +1,5 @@
-// Which refusals of a primary reach the prediction, and which of them become faults.
+// A node regularly asks the agent of its primary whether it would veto a switchover. Tests which refusals change the
+// verdict, and which become a problem.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -52,7 +53,7 @@ class Primary {
     this.cib = edited.cib;
   }
 
-  /** The verdict for the loss of n1, then the faults. */
+  /** Lets `durationMs` pass. Returns the verdict for the loss of n1, followed by the problems as "CODE NODE". */
   async assessedAfter(durationMs: number) {
     for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; this.nowMs += RETRY_MS) await this.vetoes.askDue();
 

@@ -1,4 +1,5 @@
 // Event history: persistence, queries, and collection from all members.
+// `String` is passed where a function that redacts texts, or names a node, is needed.
 
 import assert from "node:assert/strict";
 import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

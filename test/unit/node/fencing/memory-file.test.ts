@@ -1,4 +1,6 @@
-// Tests that a node's memory of its fencing lasts for one boot, also if one of its two copies fails.
+// A node keeps its fencing state in two copies: in the state directory, and in storage that a reboot clears
+// (`BootMemory`). Tests that the state lasts for one boot, also if one copy fails. "first" and "second" are boot ids,
+// and `save` returns undefined on success.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

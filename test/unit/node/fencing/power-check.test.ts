@@ -74,6 +74,7 @@ test("a reading holds until its device is changed, or its node has restarted", a
     incarnationOf: (node) => (node === "n3" ? state.incarnation : 1),
     call: async () => ({ outcome: "power", power: "on" }),
   });
+  // Whether the readings are complete, followed by the nodes that have a valid reading.
   const known = () => [check.latest.isComplete, ...check.latest.readings.map(({ node }) => node)];
   assert.deepEqual(known(), [false]);
   await check.read();
@@ -176,6 +177,7 @@ test("a watchdog with a shared disk works only while the node's slot can be read
   const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const disk = join(directory, "disk");
+  // `promise` is the node's attribute systole-watchdog: its timeout in ms, optionally followed by its shared disk.
   const cibWith = (promise: string) =>
     parseXml(`<cib><configuration><nodes><node id="1" uname="n1"><instance_attributes id="systole-watchdog-1">
 <nvpair id="promise" name="systole-watchdog" value="${promise}"/></instance_attributes></node></nodes>

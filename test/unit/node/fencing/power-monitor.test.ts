@@ -19,7 +19,7 @@ test("a failed reading is reported once, and so is the recovery; in between it i
   let readings: readonly PowerReading[] = [];
   let isNeeded = true;
   let wake = () => {};
-  const watch = new PowerMonitor({
+  const monitor = new PowerMonitor({
     self: "n1",
     timers: {
       after(delayMs, call) {
@@ -41,9 +41,9 @@ test("a failed reading is reported once, and so is the recovery; in between it i
     await new Promise((resolve) => setImmediate(resolve));
     return reported.splice(0);
   };
-  watch.start();
+  monitor.start();
   assert.deepEqual(await poll([reading("n2", { power: "on" }), reading("n3", { power: "off" })]), []);
-  assert.deepEqual(watch.problems, []);
+  assert.deepEqual(monitor.problems, []);
   const lost = ["n2", "n3"].map((node) => reading(node, { problem: "It does not answer." }));
   assert.deepEqual(await poll(lost), [
     "warning fence-device-fails: power does not work for n2 from n1: It does not answer.",
@@ -51,7 +51,7 @@ test("a failed reading is reported once, and so is the recovery; in between it i
   ]);
   assert.deepEqual(await poll([reading("n2", { power: "unknown" }), ...lost.slice(1)]), []);
   assert.deepEqual(await poll(lost), []);
-  assert.deepEqual(watch.problems, [
+  assert.deepEqual(monitor.problems, [
     "The fence device power does not work from n1: It does not answer. This concerns n2, n3.",
   ]);
   assert.deepEqual(await poll([reading("n2", { power: "on" }), ...lost.slice(1)]), [
@@ -60,19 +60,19 @@ test("a failed reading is reported once, and so is the recovery; in between it i
   assert.match((await poll([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
   const [mixedUp] = await poll([reading("n2", { power: "on", machine: { uuid: "one" } })]);
   assert.equal(mixedUp, undefined, "it had trouble before");
-  assert.match(watch.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
+  assert.match(monitor.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
   await poll([reading("n2", { power: "off", device: "disk" })]);
-  assert.match(watch.problems[0] ?? "", /n2 has lost its registration with disk/);
+  assert.match(monitor.problems[0] ?? "", /n2 has lost its registration with disk/);
   isNeeded = false;
   assert.deepEqual(await poll(lost), [], "nobody is fenced from here");
-  assert.deepEqual(watch.problems, []);
+  assert.deepEqual(monitor.problems, []);
   assert.deepEqual(waits, [60_000, 600_000, ...Array(7).fill(60_000), 600_000]);
 });
 
 test("a successful call triggers an immediate recheck of a failing device, but not every time", async () => {
   let timer = { delayMs: 0, call: () => {} };
   let nextReading: Partial<PowerReading> = { problem: "It does not answer." };
-  const watch = new PowerMonitor({
+  const monitor = new PowerMonitor({
     self: "n1",
     isNeeded: () => true,
     isOn: () => true,
@@ -90,29 +90,29 @@ test("a successful call triggers an immediate recheck of a failing device, but n
     timer.call();
     await new Promise((resolve) => setImmediate(resolve));
   };
-  watch.start();
+  monitor.start();
   await fire();
-  watch.called("other", "done");
-  watch.called("power", "timeout");
+  monitor.called("other", "done");
+  monitor.called("power", "timeout");
   assert.equal(timer.delayMs, 60_000);
-  watch.called("power", "done");
+  monitor.called("power", "done");
   assert.equal(timer.delayMs, 0);
   await fire();
-  watch.called("power", "done");
-  assert.deepEqual([timer.delayMs, watch.problems.length], [60_000, 1], "only a reading ends the warning");
+  monitor.called("power", "done");
+  assert.deepEqual([timer.delayMs, monitor.problems.length], [60_000, 1], "only a reading ends the warning");
   await fire();
   nextReading = { power: "on" };
-  watch.called("power", "power");
+  monitor.called("power", "power");
   assert.equal(timer.delayMs, 0);
   await fire();
-  assert.deepEqual(watch.problems, []);
+  assert.deepEqual(monitor.problems, []);
 });
 
 test("a node reads soon after its start, and when a failed reading is outdated, but not again and again", async () => {
   let timer = { delayMs: 0, call: () => {} };
   let isNeeded = false;
   let nextReading: Partial<PowerReading> = { problem: "It does not answer." };
-  const watch = new PowerMonitor({
+  const monitor = new PowerMonitor({
     self: "n1",
     isNeeded: () => isNeeded,
     isOn: () => true,
@@ -129,13 +129,13 @@ test("a node reads soon after its start, and when a failed reading is outdated, 
   });
   const waits: number[] = [];
   const askAndFire = async (): Promise<void> => {
-    watch.checkSoon();
+    monitor.checkSoon();
     waits.push(timer.delayMs);
     timer.call();
     await new Promise((resolve) => setImmediate(resolve));
   };
 
-  watch.start();
+  monitor.start();
   await askAndFire();
   isNeeded = true;
   for (let round = 0; round < 4; round += 1) await askAndFire();

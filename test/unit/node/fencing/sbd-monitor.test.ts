@@ -1,3 +1,5 @@
+// Tests how n5 watches its slot on the shared disk for a reset request. A file stands for the disk, and `image(nodes,
+// node)` is its content, with a reset request for `node`.
 import assert from "node:assert/strict";
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,6 +19,7 @@ function sendReset(target: { disk: string; node: string; incarnation: number }, 
   return new SbdSlots(callHere).sendReset({ ...target, callId: 1, timeoutMs: 60_000 }, from);
 }
 
+/** Starts the monitor. Each of `readings` says whether a reset was requested. `reads` waits for two more readings. */
 function watching(t: TestContext, content: Buffer) {
   const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
   const path = join(directory, "disk");

@@ -1,4 +1,5 @@
-// Tests fences through a shared disk that hangs.
+// Tests fences through a shared disk that hangs. `reset` and `check` resolve with undefined on success, and otherwise
+// with the reason.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

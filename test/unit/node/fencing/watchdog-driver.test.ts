@@ -1,3 +1,4 @@
+// Tests which watchdog drivers a node accepts, and how it feeds them and sets their timeout.
 import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
 import { constants } from "node:os";
@@ -13,6 +14,7 @@ function isAccepted(options: number, identity: string, ipmiAction = "reset"): bo
 }
 
 test("a driver must stay armed after a crash: it reports WDIOF_MAGICCLOSE, or it is ipmi_watchdog with an action", () => {
+  // WDIOF_MAGICCLOSE is the bit 0x0100.
   assert.equal(isAccepted(0x8180, "Software Watchdog"), true);
   assert.equal(isAccepted(0x8080, "Some Watchdog"), false);
   assert.equal(isAccepted(0, "IPMI"), true);

@@ -1,5 +1,6 @@
 // Datagram encryption: only datagrams that a configured peer of this cluster encrypted for this node are accepted, and
 // each only once.
+// `decrypt` returns the datagram, or a string with the cause of its rejection.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

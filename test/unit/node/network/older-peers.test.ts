@@ -1,10 +1,11 @@
-// Tests when a starting node gets its first view, and how older peers are reported.
+// A starting node holds back its first view while it hears a peer whose release is too old to join. Tests when the view
+// is passed on, and how such peers are reported.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OlderPeers } from "../../../../runtime/node/network/older-peers.ts";
 
-/** A node that is alone at time 0. `posted` has the times of notes, and of views with their sizes. */
+/** A node that is alone at time 0. `posted` has "TIME note" for each log note, and "TIME SIZE" for each view. */
 function start(hasPeers = true) {
   const posted: string[] = [];
   const pending = new Set<{ atMs: number; call: () => void }>();

@@ -1,4 +1,5 @@
-// Tests when a node gives up an incarnation that a wrong clock has numbered.
+// A node numbers its incarnation by the clock. If the clock was wrong at the start, the number is too low and the peers
+// ignore the node. Tests when the node restarts to get a new number.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +9,7 @@ import { type IncarnationWatch, watchIncarnation } from "../../../../runtime/nod
 const peer = { number: 2, name: "n2", longestSilenceMs: 0, sent: 0, received: 0, dropped: {}, lastDrop: undefined };
 const hearing = (silenceMs: number) => async () => ({ peers: [{ ...peer, links: [{ address: "a", silenceMs }] }] });
 
+/** How often the node asks to restart. By default it hears a peer, is not admitted, and its clock has jumped ahead. */
 async function restarts(changes: Partial<IncarnationWatch>): Promise<number> {
   const due = new Set<() => void>();
   let count = 0;

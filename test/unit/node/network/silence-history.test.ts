@@ -1,3 +1,4 @@
+// Tests when a shorter detection timeout is proposed, from the longest silence of each peer in the last week.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { detectionAdvice, SilenceHistory } from "../../../../runtime/node/network/silence-history.ts";

@@ -1,4 +1,4 @@
-// Tests the way of an announcement to a node that does not know its sender.
+// Tests how an announced list of nodes reaches a node that does not know its sender.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,4 @@
+// Tests that the reason for an action is not repeated in the events when plans follow each other quickly.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";

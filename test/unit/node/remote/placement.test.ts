@@ -9,6 +9,7 @@ import { BUNDLE, member, R1, remote, remoteCib, resource } from "../../model/sta
 
 const MEMBERS = ["n1", "n2", "n3"];
 
+/** The nodes of which the agent of `id` is told, when `running` runs on the remote node r1. db is banned from r1. */
 function names(id: string, running: readonly string[] = []): string[] {
   const cib = remoteCib({
     resources: [R1, BUNDLE, resource("web"), resource("db")],

@@ -1,4 +1,4 @@
-// Tests what the container of a replica is given, and the life of its key.
+// Tests what the container of a bundle's replica is given, and when its key is created and revoked.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -44,6 +44,10 @@ const RESOURCES = [
 const cibWith = (parts: Parts = {}) => remoteCib({ resources: RESOURCES, constraints: ban("db"), ...parts });
 const withState = (running: string[], content = "") => [member(1, ["r1"]), remote("r1", running, ATTACHED, content)];
 
+/**
+ * A member's session with the remote node r1, from which db is banned by default. `secret` requests a secret as r1
+ * would. `call` sends r1 an operation of db, and returns the message as JSON.
+ */
 function openSession(first: Element = cibWith()) {
   const world = { cib: first, sent: [] as FromOwner[], events: [] as UntimedEvent[] };
   const session = new RemoteSession(

@@ -1,4 +1,5 @@
-// Tests how a daemon shares its port with replicas, under Linux's rules for binding.
+// Tests how a remote node's daemon shares its port with the replicas of bundles, under Linux's rules for binding. "*"
+// is the wildcard address.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -9,7 +9,7 @@ import { rpcNetwork } from "./network.ts";
 const sha512 = `sha512-${"a".repeat(86)}==`;
 const bytes = Uint8Array.of(1, 2, 3);
 
-/** `has`: the nodes that have the bundle; negative, those that cannot read it. */
+/** `has` lists the ids of the nodes that have the bundle. A negated id is a node that fails to read it. */
 function nodes(count: number, has: readonly number[], dead: readonly number[] = []) {
   const network = rpcNetwork(count, { dead });
   for (let id = 1; id <= count; id += 1) {

@@ -24,6 +24,7 @@ function twoNodes(aheadMs: number, latencyMs: number, params = { wantsCodes: tru
 }
 
 test("each node reports its findings, its release and its clock offset", async () => {
+  // The real offset, and the reported one. The latency of 400 ms is the margin of error, and is subtracted.
   for (const [aheadMs, clockAheadMs] of [
     [0, 0],
     [300, 0],

@@ -1,5 +1,6 @@
-// Tests the storage and replication of the cluster's secrets on nodes with a disk in memory, whose log the test
-// commits.
+// Tests the storage and replication of the cluster's secrets, on three nodes with disks in memory. The test stands in
+// for the replicated log: `publish` commits a new version of the CIB. `operations.list()` also makes every member fetch
+// and erase values, so some tests call it only for that effect.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -196,7 +197,7 @@ test("without quorum a value is read, but neither changed nor erased", async (t)
   assert.deepEqual(await one.replica.read("word", "bmc"), { secret: "first" });
   await assert.rejects(one.operations.set({ ...WORD, value: "second" }), { code: "no-quorum" });
 
-  // The end of its log has a deletion that the cluster may discard.
+  // The end of this node's log has a deletion that the cluster may discard.
   one.host.cib = withVersion(CIB, { adminEpoch: 0, epoch: 9, numUpdates: 0 });
   await one.operations.list();
   assert.deepEqual(await valuesOn(one.disk), ["first"]);

@@ -1,5 +1,6 @@
 // The store on a real directory, and on a disk that loses unsynced data, where it is recovered from every prefix of its
 // operations.
+// The mark (MARK) is a file that records how much of the log was synced. It tells damage from a torn last write.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -348,14 +349,12 @@ test("an unwritable directory is refused at startup", async () => {
   }
 });
 
-// --- power cuts
-// ------------------------------------------------------------------------------------------------------------------
-
 test("after a power cut at any moment, the store starts and has all acknowledged records", async () => {
   let cuts = 0;
   for (let seed = 1; seed <= 40; seed += 1) {
     const random = seeded(seed);
     const disk = new MemoryDisk();
+    // The index of the last acknowledged change: -2 is nothing, -1 the promise, and 0 the full document.
     const state = { acknowledged: -2 };
     const images: { disk: MemoryDisk; acknowledged: number }[] = [];
     disk.onStep = () => {

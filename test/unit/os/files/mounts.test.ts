@@ -1,4 +1,5 @@
-// Tests which paths count as foreign, with real links and an invented mount table.
+// Tests which paths are on a foreign mount: one that is neither in memory nor on the node's own devices. The symbolic
+// links are real, and the mount table is invented. `foreignMountOf` returns the id of the mount.
 
 import assert from "node:assert/strict";
 import { closeSync, mkdtempSync, openSync, realpathSync, rmSync, symlinkSync } from "node:fs";
@@ -33,6 +34,7 @@ test("links are followed as the call would follow them", () => {
   symlinkSync("loop", join(root, "loop"));
 
   assert.equal(mounts.foreignMountOf(join(root, "link")), 900002);
+  // With `false`, a link at the end of the path is not followed.
   assert.equal(mounts.foreignMountOf(join(root, "link"), false), undefined);
   assert.equal(mounts.foreignMountOf(join(root, "link/b"), false), 900002);
   assert.equal(mounts.foreignMountOf(join(root, "loop")), undefined);

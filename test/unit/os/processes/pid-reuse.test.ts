@@ -1,3 +1,4 @@
+// Tests whether a pid may have been reused between two readings (FROM and TO) of the kernel's last pid and fork count.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mayBeReused, mayHaveForked } from "../../../../runtime/os/processes/pid-reuse.ts";

@@ -1,4 +1,5 @@
 // cibadmin and crm_shadow against a node: what they show, and what survives a change.
+// Exit codes are Pacemaker's, such as 4 (no permission), 78 (invalid configuration), 103 (outdated) and 108 (exists).
 
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
@@ -21,6 +22,7 @@ const STORED = CIB_TEXT.replace("<crm_config>", `<crm_config>${RECORDS}`)
   .replace(/<nvpair id="options-cluster-name"[^>]*>/, pair("old", "dc-version", "1.1.24"))
   .replace('uname="n2"/>', `uname="n2"><instance_attributes id="nodes-2">${NODE_VALUES}</instance_attributes></node>`);
 
+/** Starts a fake node. `must` runs cibadmin, asserts that it succeeds, and returns its standard error. */
 async function start(t: TestContext) {
   const node = await FakeNode.start();
   t.after(() => node.stop());

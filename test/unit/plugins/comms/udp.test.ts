@@ -9,7 +9,7 @@ import udp from "../../../../plugins/comms/udp.ts";
 
 const [FIRST, SECOND] = ["192.0.2.1", "198.51.100.1"];
 
-/** `refusals`: the error code by address. `second()` lets one interval pass. */
+/** `refusals` maps an address to the error with which its bind fails. `second()` lets one retry interval pass. */
 function machine(refusals: Map<string, string>) {
   const bound = new Set<string>();
   const sent: string[] = [];

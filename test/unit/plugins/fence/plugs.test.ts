@@ -23,6 +23,7 @@ function setUp(
   return driverOf(driver, { origins, parameters: { addresses: [A, B], ...login } });
 }
 
+// `first` is the number of the device's first channel. A target is "ADDRESS[/CHANNEL]", or several with commas.
 for (const [name, driver, first, create] of [
   ["Shelly 1", shelly, 0, (channels: number, login: object) => new FakeShelly({ generation: 1, channels, ...login })],
   ["Shelly 2", shelly, 0, (channels: number, login: object) => new FakeShelly({ channels, ...login })],

@@ -42,6 +42,7 @@ const CLASSIC_DIGESTS = {
   sha1: "1561157f249ab3accb1875c8f11900bf35183aa5",
 };
 
+/** STATUS in the older wire format, with the additional lines `more` and the digest `auth`, if that is not empty. */
 function classic(auth: string, more = ""): Buffer {
   const lines = STATUS.map(({ name, type, value }) =>
     type === BINARY ? `(1)${name}=${Buffer.from(value).toString("base64")}` : `${name}=${Buffer.from(value)}`,

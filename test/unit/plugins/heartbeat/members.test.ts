@@ -21,6 +21,7 @@ function startAll(lan: Lan, names: readonly string[] = NODES): void {
   for (const name of names) lan.start(optionsOf(name, NODES));
 }
 
+/** `dt` is the sender's deadtime in hexadecimal: 2,000 ms. */
 const STATUS = { t: "status", st: "active", dt: "7d0", protocol: "1" };
 
 test("a member begins with init and up, receives the node list, and becomes active", () => {
@@ -157,7 +158,7 @@ test("with a fifth of all datagrams lost, every numbered message arrives", () =>
   }
 });
 
-/** n1 among peers that the test scripts. */
+/** Starts n1 alone. `hear` gives it a message from n2, and returns what n1 sends in response, as "TYPE VALUE". */
 function withScriptedPeers(): {
   readonly lan: Lan;
   readonly n2: Origin;

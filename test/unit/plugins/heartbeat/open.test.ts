@@ -45,7 +45,7 @@ interface Sent {
 
 /** The UDP payload of an Ethernet frame over IPv4. */
 const ETHERNET_BYTES = 1_472;
-/** Two names of 64 characters instead of one. */
+/** What a datagram would grow by if its sender and recipient had names of 64 characters instead of one. */
 const LONGER_NAMES_BYTES = 126;
 
 /** Records every sent datagram with its address. */

@@ -21,6 +21,7 @@ const TIMINGS: PowerTimings = {
   retriesOn: 1,
 };
 
+/** An outlet that refuses the first `refusals` requests to switch on. `log` has its readings and requests. */
 function outlet(refusals = 0) {
   const log: string[] = [];
   let power: Power = "on";

@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { applyPatch } from "../../../../runtime/console/data/patch.ts";
 import { diff } from "../../../../runtime/web/feed/diff.ts";
 
+/** The value as it arrives after being sent as JSON. */
 const sent = <Value>(value: Value): Value => JSON.parse(JSON.stringify(value));
 
 /** Few names and values, so that two of these have much in common. */

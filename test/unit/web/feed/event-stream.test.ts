@@ -1,4 +1,4 @@
-// The bounded body of the feed.
+// Tests the stream of server-sent events that carries the console's feed, and the limit of its backlog.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// The feed against fake nodes, on real control sockets.
+// Tests the feed, through which the web server pushes the status to the console's pages, against fake nodes on real
+// control sockets.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -10,6 +11,7 @@ import { FakeNode, NOON_EPOCH_MS } from "../../cli/fake-node.ts";
 
 const TEST = { timeout: 200_000 };
 
+/** `reads` counts the reads of the status. The next `formingReads` of them find a view that is not yet established. */
 async function startNode(t: TestContext) {
   const node = await FakeNode.start();
   t.after(() => node.stop());

@@ -1,4 +1,4 @@
-// The duty cycle of status reads, on virtual time.
+// Tests when the web server reads the status again after a node has announced a change, on virtual time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { type Notice, ReadSchedule } from "../../../../runtime/web/feed/read-sch
 
 const READ_MS = 50;
 
-/** The times at which reads start. The first, at 0, fills the page. */
+/** The times at which reads start, the first at 0. `noticeAt` gives the node's notice in each millisecond, if any. */
 function reads(untilMs: number, noticeAt: (nowMs: number) => Notice | false, readMs = READ_MS): number[] {
   const schedule = new ReadSchedule();
   const started: number[] = [];

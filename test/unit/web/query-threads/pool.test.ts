@@ -14,6 +14,7 @@ function createPool() {
     };
     return thread;
   });
+  // `revision` stands for the state of the cluster, and rises with each change.
   const ask = (name: string, input: unknown = {}, revision = 1) => pool.answer({ socket: "s", name, input }, revision);
   return { started, ask };
 }

@@ -1,9 +1,11 @@
+// Tests the warnings of `systole cib verify` about a CIB's environment: missing programs and agents, and quorum.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentProblems } from "../../../../../runtime/client/cib/verify.ts";
 import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { systole } from "../../fake-node.ts";
 
+/** The problems of a configuration with these sections, on a machine where only `files` exist. */
 function problemsOf(sections: string, ...files: string[]) {
   return environmentProblems(parseXml(`<cib><configuration>${sections}</configuration></cib>`), (path) =>
     files.includes(path),
@@ -15,6 +17,7 @@ const resource = (agentClass: string, type: string) =>
 const SYSTEMD = "/run/systemd/system";
 
 test("a missing program is reported, and an installed one is not", () => {
+  // Each row: the configuration, the file that it needs, and the other files of the machine.
   for (const [sections, file, ...machine] of [
     [resource("lsb", "mail"), "/etc/init.d/mail"],
     [resource("service", "mail"), "/etc/init.d/mail"],

@@ -1,3 +1,5 @@
+// Tests the settings that `cluster init` and `cluster join` write to the node's file: those from flags, from --set, and
+// those inherited from the inviting node.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -26,6 +28,7 @@ const INVITED: ConfigFile = {
   socket: "/run/n1.sock",
 };
 
+/** The file with which n2 joins, given the inviter's settings and the KEY=VALUE pairs of --set. */
 function joined(inviter: Partial<ConfigFile>, ...pairs: string[]) {
   const { content, omitted } = inherit({ ...INVITED, ...inviter }, PLACES, readSettings(pairs));
   return { file: parseConfigFile(formatNodeFile(content), "node.json"), omitted };

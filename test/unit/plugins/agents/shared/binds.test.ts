@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Bind, bindProblem, haproxyBinds, nginxBinds } from "../../../../../plugins/agents/shared/binds.ts";
 
-/** The server has port 80, and another program 192.0.2.1:90 and [::1]:91. */
+/** The server listens on port 80. Another program listens on 192.0.2.1:90 and [::1]:91. */
 const SOCKETS = {
   master: "1",
   workers: ["2"],
@@ -15,6 +15,7 @@ const SOCKETS = {
   ],
 };
 
+/** "taken": another program has an address. "no url": the server would not listen on the URL of its health check. */
 function verdict(binds: readonly Bind[]): string {
   const problem = bindProblem(binds, SOCKETS, "http://127.0.0.1/health");
   return problem === undefined ? "ok" : problem.includes("in use") ? "taken" : "no url";

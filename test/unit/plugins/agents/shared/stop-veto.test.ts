@@ -4,6 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { missingReplicas } from "../../../../../plugins/agents/shared/replication/stop-veto.ts";
 
+/**
+ * What is stopped, the setup, and how many replicas are then missing. By default one is needed, and all are caught up.
+ */
 const CASES = [
   ["the only standby", { stopping: "n2", replicas: "n2" }, 1],
   ["one of two standbys", { stopping: "n2", replicas: "n2 n3" }, 0],

@@ -1,3 +1,4 @@
+// Tests how the cluster's nodes are matched to the ids in Corosync's node list.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { idsOf } from "../../../../../plugins/comms/corosync/names.ts";

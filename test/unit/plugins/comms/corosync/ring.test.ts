@@ -1,3 +1,4 @@
+// Tests how Corosync's separate callbacks for members and for quorum are combined into one view.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ring } from "../../../../../plugins/comms/corosync/ring.ts";
@@ -22,6 +23,7 @@ test("a view is emitted once, when members and quorum belong to the same ring", 
 
 test("two processes of a node are one member, which leaves with the last of them", () => {
   const ring = new Ring("n1");
+  // Reports these processes of n2 as members. Returns the new view, or undefined if it is unchanged.
   const take = (...pids: readonly number[]): string | undefined => {
     const others = pids.map((pid) => ({ node: 2, pid }));
     ring.apply({ type: "members", ring: "1.a", members: [{ node: 1, pid: 1 }, ...others] });
