@@ -1,5 +1,5 @@
-// Compares the evaluation of ACLs with Debian's cibadmin, on generated rules and requests. We never allow or show what
-// it denies.
+// Compares the evaluation of ACLs with Debian's cibadmin, on generated rules and requests. Systole may be stricter for
+// a known reason, but must never allow or show what cibadmin denies ("LAXER").
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -23,8 +23,9 @@ import { role, sampleCib } from "../unit/model/acl/sample.ts";
 
 const skip = requires({ cibadmin: "pacemaker-cli-utils" });
 const COMBINATIONS = 1_000;
+/** The exit code of cibadmin for insufficient privileges. */
 const DENIED = 4;
-/** Release 2.1.5 crashes on some denials of nested elements. Such a combination is replaced by another. */
+/** The outcome when cibadmin crashes, as 2.1.5 does on some denials of nested elements. Another seed replaces it. */
 const CRASHED = "no verdict";
 
 const XPATHS = [
@@ -54,7 +55,7 @@ const ADDITIONS: Readonly<Record<string, readonly string[]>> = {
   constraints: ['<rsc_location id="cli-prefer-site" rsc="site" node="n1" score="INFINITY"/>'],
 };
 
-/** cibadmin asks the system for the members of a group. */
+/** A user who is in a group on this machine, if there is any: cibadmin asks the system for the members of a group. */
 function systemUser(): AclUser {
   const groups = spawnSync("getent", ["group"], { encoding: "utf8" }).stdout.split("\n");
   const [group, , , name] = groups.map((line) => line.split(/[:,]/)).find(isOrdinary) ?? [];
@@ -141,8 +142,8 @@ function factsOf({ name, attributes, children }: Element, above = ""): string[] 
 }
 
 /**
- * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/reference/acl-rules.md lists
- * these.
+ * Names the reason why Systole denies a write that cibadmin allows: it follows Pacemaker's manual, or closes a hole.
+ * docs/reference/acl-rules.md lists these reasons.
  */
 function causeOfStrictness(before: Element, after: Element, rules: readonly Rule[], kind: string): string {
   if (deniedWrite(before, after, rules) === undefined) return "names hidden content";
@@ -176,7 +177,7 @@ function outcomeOfWrite(privileges: Privileges, cibadmin: Cibadmin, { kind, edit
   const { status, stored } = cibadmin(args);
   if (status === null) return CRASHED;
 
-  // It may drop a denied part and still exit with 0.
+  // cibadmin may drop a denied part and still exit with 0, so check what it has stored.
   const after = edited(cib, [edit]);
   const isDone = status === 0 && isEquivalent(stored(), after);
   const judgement = privileges.judge([edit]);

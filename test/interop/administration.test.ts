@@ -8,7 +8,11 @@ import { nameOf, TRIALS } from "../soak/administration/plan.ts";
 import { Site } from "../soak/administration/site.ts";
 import { runTrial } from "../soak/administration/trial.ts";
 
-/** Each service keeps one control, because a change costs as much as a trial. */
+/**
+ * Each trial is "SERVICE CONTROL STEP PLACE PHASE": the administrator takes the step on the active or standby node,
+ * while the resource is in that phase. CONTROL is the agent `systemd-unit` or the class `systemd`. Each service keeps
+ * one control, because changing it takes as long as a trial.
+ */
 const SAMPLE = [
   "postfix agent kill active running",
   "postfix agent reinstall-libc active stopping",

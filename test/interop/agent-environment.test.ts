@@ -18,7 +18,10 @@ const PROXY = "http://127.0.0.1:9";
 /** The environment in which both daemons start. Pacemaker also gets there what Systole has in its configuration. */
 const DAEMON = `env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 http_proxy=${PROXY} NO_PROXY=overridden`;
 
-/** Keeps the first call of each name. The lines of `$input` are recorded like variables. */
+/**
+ * A shell function that saves an agent's environment in /run/recorded/NAME, at the first call of each name. The lines
+ * of `$input` are recorded like variables.
+ */
 const RECORD = `record() {
   file=/run/recorded/$1
   [ -e "$file" ] && return
@@ -26,6 +29,7 @@ const RECORD = `record() {
   mv "$file.$$.part" "$file"
 }`;
 
+/** The scripts of three agents that record their calls, by path: an OCF agent, a fence agent and an alert agent. */
 const AGENTS = {
   "/usr/lib/ocf/resource.d/lab/recorder": `record "ocf-$1\${OCF_RESKEY_CRM_meta_interval:+-$OCF_RESKEY_CRM_meta_interval}"
 case $1 in
@@ -81,6 +85,7 @@ const CALLS = [
   ...["fence-metadata", "fence-monitor", "fence-off", "alert-resource-app-start", "alert-fencing"],
 ];
 
+/** The shell commands that drive Pacemaker or Systole. */
 interface Manager {
   readonly name: string;
   readonly start: string;
@@ -110,7 +115,7 @@ function managers(directory: string): readonly [Manager, Manager] {
   ];
 }
 
-/** Resolves with the variables of each call. */
+/** Has the manager make all of `CALLS`. Resolves with the variables of each call. */
 async function observe(lab: CorosyncRing, manager: Manager): Promise<ReadonlyMap<string, Variables>> {
   const recorded = `${lab.root("n1")}/run/recorded`;
   const log = join(lab.directory, `${manager.name}.log`);

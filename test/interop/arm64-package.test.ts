@@ -37,7 +37,10 @@ const skip =
   (!allowed("unshare", "--map-root-user", "--mount", "mount", "-t", "binfmt_misc", "none", "/mnt") &&
     "not on this kernel: a user namespace cannot have its own binfmt_misc");
 
-/** Waits for its user map. The handler for arm64 is registered in this user namespace only. */
+/**
+ * The script of the emulated machine. It prints a line, and waits for a line that says that its user map is written.
+ * The handler for arm64 is registered in this user namespace only.
+ */
 const MACHINE = `echo; read -r _; exec sh -ec '
   cp -a ${LIBRARIES} root/usr/lib/aarch64-linux-gnu
   ln -s aarch64-linux-gnu/ld-linux-aarch64.so.1 root/usr/lib/
@@ -63,7 +66,7 @@ export default defineResourceAgent({
 });
 `;
 
-/** The emulator is some ten times slower than a machine. */
+/** The node's configuration. Its timeouts are long, because the emulator is some ten times slower than a machine. */
 const NODE = {
   cluster: "arm",
   node: "n1",

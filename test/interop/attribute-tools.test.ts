@@ -44,7 +44,7 @@ const CALLS: Readonly<Record<string, string>> = {
   crm_simulate: "-L; -LR; -LS -g hall; -LS -d n1",
 };
 
-/** Without the root, whose version and author differ. */
+/** The lines of a CIB, without the root, whose version and author differ. The time of a new grant becomes "now". */
 function contentOf(file: string): string[] {
   const parts = parseXml(readFileSync(file, "utf8")).children.map((part) => formatXml(part, { indent: " " }));
   return parts
@@ -63,7 +63,7 @@ for (const [name, calls] of Object.entries(CALLS)) {
         writeFileSync(file, cib);
         const env = { CIB_file: file, PATH: "/usr/sbin:/usr/bin", TZ: process.env["TZ"] };
         const theirs = spawnSync(`/usr/sbin/${name}`, args, { env, argv0: name, encoding: "utf8" });
-        // Pacemaker explains a refusal on the standard output.
+        // Pacemaker explains a refusal (exit code 4) on the standard output. That text is not compared.
         const expected = { code: theirs.status, out: theirs.status === 4 ? "" : theirs.stdout, cib: contentOf(file) };
         writeFileSync(file, cib);
         const { code, out } = await callTool(name, args, { env: { CIB_file: file } });

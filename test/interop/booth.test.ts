@@ -26,6 +26,7 @@ const skip = requires("namespaces", "overlays", "../shared/cases/open/sites/unpa
   arping: "iputils-arping",
 });
 
+/** Values in seconds that replace those of the recipe's booth.conf. */
 const SHORT_TIMES = { expire: 24, "renewal-freq": 5, "acquire-after": 4, timeout: 1 };
 
 function recipe(place: string): string {
@@ -38,7 +39,7 @@ function recipe(place: string): string {
   );
 }
 
-/** booth's user must reach the tools and the socket, wherever the checkout is. Returns the program. */
+/** Lets booth's user reach the tools and the socket, wherever the checkout is. Returns the program's new path. */
 function openToOthers(cluster: Cluster): string {
   const checkout = join(cluster.directory, "checkout");
   mkdirSync(checkout);
@@ -54,7 +55,8 @@ async function startSite(cluster: Cluster, node: ClusterNode, program: string): 
   const { id, name } = node;
   const links = LINKS.map((network) => ({ address: `${network}${id}`, port: cluster.port }));
   cluster.configure(node, { cluster: `site-${id}`, nodes: [{ id, name, links }] });
-  // booth's agent takes any boothd that it sees for its own. The first process restarts the node, as systemd would.
+  // booth's agent takes any boothd that it sees for its own, so each site gets a PID namespace. The first process there
+  // restarts the node, as systemd would.
   const init = [...PID_NAMESPACE, "sh", "-c", 'while :; do "$@"; done', "init"];
   cluster.machine(node).start([...init, process.execPath, program, "node", node.configPath]);
   await cluster.together(node);
@@ -93,7 +95,7 @@ async function twoSites(t: TestContext): Promise<void> {
   await eventually(() => cluster.sh(first, recipe("at one site")), "booth grants the ticket");
   await cluster.runs(first, "shop");
 
-  // Its user may change tickets, and nothing else.
+  // booth's user may change tickets, and nothing else.
   const asBooth = `setpriv --reuid hacluster --regid haclient --clear-groups ${dirname(program)}/cluster-tools`;
   await cluster.sh(first, `${asBooth}/crm_ticket -t shop -S note -v 1`);
   assert.notEqual((await cluster.attempt(first, `${asBooth}/crm_attribute -n maintenance-mode -v true`)).code, 0);

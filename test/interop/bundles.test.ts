@@ -24,7 +24,10 @@ const skip = requires("namespaces", "overlays", PODMAN, {
 const PAGE = "docs/topics/bundles.md";
 const ADDRESSES = ["192.0.2.30", "192.0.2.31"];
 
-/** It can be promoted only by a score on the node of its container. Its monitor tries a forbidden write. */
+/**
+ * A promotable OCF agent. It can be promoted only by a score on the node that hosts its container. Its monitor tries a
+ * forbidden write: it sets that node to standby. The file /role has the monitor's exit code (8: promoted).
+ */
 const ROLE_AGENT = `#!/bin/sh
 host=$OCF_RESKEY_CRM_meta_physical_host
 case $1 in
@@ -71,11 +74,12 @@ export default cluster({ resources: [${power}, ${resources}], constraints: ${JSO
   await cluster.sh(cluster.node("n1"), `systole config apply ${file} --yes`);
 }
 
+/** Resolves with the page at that address, which is the name of the member that serves it. */
 function page(cluster: Cluster, address: string): Promise<string> {
   return eventually(() => cluster.sh("client", `curl -fsS --max-time 1 http://${address}/`), `the page of ${address}`);
 }
 
-/** Waits until the cluster is idle with these nodes online, and resolves with the nodes of their hosts. */
+/** Waits until the cluster is idle with these bundle nodes online. Resolves with the member that hosts each. */
 function online(cluster: Cluster, ...names: readonly string[]): Promise<(string | undefined)[]> {
   return cluster.until(`${names.join(", ")} online`, (reports) => {
     const nodes = cluster.status(cluster.node("n1"))?.nodes.filter(({ name }) => names.includes(name)) ?? [];

@@ -15,7 +15,7 @@ import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
 const skip = requires({ nginx: "nginx-light", haproxy: "haproxy", ss: "iproute2" });
-/** A server that does not answer takes all of it. */
+/** A monitor of a server that does not answer takes this whole timeout. */
 const MONITOR = { timeoutMs: 12_000 };
 const MAX_CLIENTS = 16;
 

@@ -1,4 +1,4 @@
-// Commands that ask a standby node before they stop a working service.
+// Tests that a move or an update has the standby node check the service first, and warns if it could not start there.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -21,9 +21,10 @@ function debian(tool: string, args: readonly string[], file?: string) {
   return { code: status, out: stdout, err: stderr };
 }
 
-const normal = (text: string): string => formatXml(parseXml(text));
-/** Pacemaker does not raise the epoch for every change of a file. */
-const content = (file: string): string => normal(readFileSync(file, "utf8")).replace(/ (epoch|num_updates)="\d+"/g, "");
+const normalized = (text: string): string => formatXml(parseXml(text));
+/** The CIB in a file, without its counters: Pacemaker does not raise the epoch for every change of a file. */
+const content = (file: string): string =>
+  normalized(readFileSync(file, "utf8")).replace(/ (epoch|num_updates)="\d+"/g, "");
 
 const QUERIES = [
   "-Q",
@@ -154,8 +155,8 @@ test("each crm_diff applies the patch sets of the other", { skip }, async (t) =>
     const [ours, theirs] = [await callTool("crm_diff", compare), debian("crm_diff", compare)];
     assert.equal(ours.code, theirs.code);
     if (ours.code === 0) return;
-    assert.equal(normal(debian("crm_diff", apply(ours.out)).out), normal(after), ours.out);
-    assert.equal(normal((await callTool("crm_diff", apply(theirs.out))).out), normal(after), theirs.out);
+    assert.equal(normalized(debian("crm_diff", apply(ours.out)).out), normalized(after), ours.out);
+    assert.equal(normalized((await callTool("crm_diff", apply(theirs.out))).out), normalized(after), theirs.out);
   });
   await fc.assert(property, { seed: 33, numRuns: 40 });
 });

@@ -1,4 +1,4 @@
-// `systole compare` with the manual's nginx, on machines with their own files.
+// Tests `systole compare`, which finds differences between the nodes' files, with the manual's recipe of nginx.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -33,6 +33,7 @@ test("an edit is shown and can be accepted, and a missing include is a fault", {
   for (const command of ["compare", "doctor || true", "status", "what-if"])
     assert.ok((await cluster.sh(second, `systole ${command}`)).includes(SITE), command);
   assert.notEqual(await exitCode("compare web --accept /etc/ngnix"), 0);
+  // The second acceptance changes nothing.
   for (const changed of [true, false])
     assert.equal(
       JSON.parse(await cluster.sh(first, `systole compare web-clone --accept ${SITE} --json`)).changed,

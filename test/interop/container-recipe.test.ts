@@ -23,6 +23,7 @@ test("the recipe of container", { skip }, async (t) => {
   const cluster = await recipeHosts(t, PODMAN_SET_UP);
   const site = new RecipeService(cluster, "site");
   await followHealthyRecipe(cluster, "docs/reference/agents/container.md");
+  // From here on, only an event can trigger a recovery.
   await site.monitorEvery("1h");
   const client = site.client(t, () => "curl -fsS --max-time 1 http://192.0.2.10:8080/");
   const [first, second] = await site.nodes();

@@ -9,6 +9,7 @@ import { requires } from "../lab/requires.ts";
 import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { Client } from "./corosync-daemons.ts";
 
+/** How often the node is started and terminated. */
 const ENDS = 8;
 /** The flood takes all the CPU time that it can get, so it begins only this long before each end. */
 const FLOOD_MS = 300;
@@ -35,6 +36,7 @@ test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
     cluster.start(node);
     await cluster.together(node);
 
+    // Keep 50 messages in flight. The answer "here" shows that the flood has begun.
     stranger.send({ type: "pour", messages: 50 });
     await stranger.ask({ type: "call" }, "here");
     await sleep(FLOOD_MS);

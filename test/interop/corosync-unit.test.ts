@@ -15,8 +15,9 @@ const SWITCH = `<primitive id="switch" class="stonith" type="fence_switch"><inst
 <nvpair id="switch-hosts" name="pcmk_host_list" value="n1 n2 n3"/><nvpair id="switch-password" name="password" value="${PASSWORD}"/>
 </instance_attributes></primitive>`;
 const PREFERENCE = '<rsc_location id="prefers-n2" rsc="vip" node="n2" score="50"/>';
+/** Prints 1 on the node that has the virtual IP, and 0 elsewhere. */
 const HOLDS = "ip address show dev eth0 | grep -c 192.0.2.100/ || true";
-/** An image may forbid maintainer scripts to start services. */
+/** Runs the last step of an upgrade of the package corosync. policy-rc.d could forbid it to restart the service. */
 const UPGRADE = `rm -f /usr/sbin/policy-rc.d; DPKG_MAINTSCRIPT_PACKAGE=corosync DPKG_MAINTSCRIPT_NAME=postinst ${POSTINST} configure 3.0`;
 
 test("a node leaves before Corosync stops, and returns after it", { skip }, async (t) => {
@@ -27,6 +28,7 @@ test("a node leaves before Corosync stops, and returns after it", { skip }, asyn
 
   const show = async (node: string, property: string, unit = "systole") =>
     (await site.sh(node, `systemctl show --value --property=${property} ${unit}`)).trim();
+  // All three nodes are members, and none was fenced.
   const assertWhole = async () => {
     await site.until("n1", "systemctl status systole", /3 of 3 nodes, quorum"/);
     await site.sh("n1", "systole cluster wait");

@@ -184,6 +184,7 @@ test("a client neither blocks on a hung daemon nor loses messages", {
   lab.signalDaemon("n1", "STOP");
   const sizes = Array.from({ length: messages }, (_, index) => 1 + (index % 300));
   for (const size of sizes) client.send({ type: "send", bytes: new Uint8Array(size) });
+  // The answer shows that the client has accepted all messages without blocking.
   await client.ask({ type: "call" }, "here");
   assert.deepEqual(received, []);
   lab.signalDaemon("n1", "CONT");

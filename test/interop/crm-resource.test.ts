@@ -8,7 +8,7 @@ import { outcomeOf, PACEMAKER_TOOL } from "./crm-resource-outcome.ts";
 
 const skip = existsSync(PACEMAKER_TOOL) ? false : "needs crm_resource of pacemaker-cli-utils";
 
-const LINES = [
+const QUERIES = [
   ...["-L", "-l", "-Y", "-O", "-o -r web -N n1", "-Y -N n1", "-Y -r off -N n2", "-r web -q", "-r dbs -w", "-r db -q"],
   ...["-r db -W", "-r group -W", "-r off -W", "-r none -W", "-r second -A", "-r web -a", "-r web -g fake"],
 ].flatMap((line) => [line, `${line} --output-as=xml`]);
@@ -34,7 +34,7 @@ const CHANGES = [
 
 test("queries and changes have the outcome of Pacemaker's", { skip }, async (t) => {
   const { path } = cibFile(t);
-  for (const line of [...LINES, ...CHANGES]) {
+  for (const line of [...QUERIES, ...CHANGES]) {
     const args = line.split(" ");
     assert.deepEqual(await outcomeOf("systole", path, args), await outcomeOf("pacemaker", path, args), line);
   }

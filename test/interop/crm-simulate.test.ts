@@ -28,8 +28,8 @@ const installed = spawnSync("crm_simulate", ["--version"]).status === 0;
 const skip = installed ? false : "crm_simulate is missing: install pacemaker-cli-utils";
 
 /** All descendant elements with that name. */
-function everywhere(element: Element, name: string): Element[] {
-  return [...childrenNamed(element, name), ...element.children.flatMap((child) => everywhere(child, name))];
+function descendants(element: Element, name: string): Element[] {
+  return [...childrenNamed(element, name), ...element.children.flatMap((child) => descendants(child, name))];
 }
 
 /** What crm_simulate would do: "start web n1", "stonith n2", sorted. */
@@ -43,7 +43,7 @@ function pacemakerPlans(cib: Element, directory: string): { actions: string[]; t
   assert.equal(run.status, 0, `${run.stdout}${run.stderr}`);
   const plan = parseXml(readFileSync(graph, "utf8"));
   const ofActions = (name: string): Element[] =>
-    everywhere(plan, "action_set").flatMap((set) => childrenNamed(set, name));
+    descendants(plan, "action_set").flatMap((set) => childrenNamed(set, name));
   const operations = ofActions("rsc_op").map((action) => {
     const resource = childrenNamed(action, "primitive")[0]?.attributes["id"] ?? "";
     return { operation: action.attributes["operation"] ?? "", about: `${resource} ${action.attributes["on_node"]}` };
@@ -56,7 +56,7 @@ function pacemakerPlans(cib: Element, directory: string): { actions: string[]; t
 }
 
 /** The CIB at a moment when Systole has no pending actions. */
-async function atRest(client: Connection): Promise<{ readonly element: Element }> {
+async function idleCib(client: Connection): Promise<{ readonly element: Element }> {
   return await eventually(async () => {
     const queried = await client.call("cib-query", {});
     const plan = schedule(queried.element, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex });
@@ -75,6 +75,8 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
   const watch = new ClusterWatch(cluster.nodes);
   const power = join(cluster.directory, "power");
   mkdirSync(power);
+  // The demo's configuration with a dummy fence device. In the mode "fail", a lost node stays unclean, so that
+  // crm_simulate can be given the CIB before the recovery.
   const device = (mode: string): Element => {
     const text = demoConfiguration(cluster);
     const parameters = `<nvpair id="power-directory" name="directory" value="${power}"/><nvpair id="power-mode" name="mode" value="${mode}"/>`;
@@ -97,7 +99,7 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
     const settled = await watch.waitFor((reports) => settledWeb(reports, 3), WAIT_MS);
     assert.ok(settled, "not every resource ran");
 
-    const idle = await atRest(client);
+    const idle = await idleCib(client);
     assert.deepEqual(pacemakerPlans(idle.element, cluster.directory).actions, [], "idle");
 
     const victim = cluster.nodes.find((node) => node.name === settled.web);

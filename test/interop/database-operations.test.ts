@@ -1,5 +1,8 @@
 // Runs the procedures of docs/reference/agents/postgresql-operations.md on one cluster with a client at work. Only
 // example values are replaced: a node's name and a time. Each procedure begins where the last one ended.
+//
+// A client keeps writing consecutive numbers. `site.whole()` waits until both replicas can take over, and resolves with
+// the primary's node. `site.newlyLost()` lists the acknowledged numbers that a server lacks.
 
 import assert from "node:assert/strict";
 import { homedir } from "node:os";
@@ -54,7 +57,7 @@ async function changePassword(site: DatabaseSite): Promise<void> {
   await site.assertNothingLost();
 }
 
-/** The standbys reconnect, so this also proves the new password. */
+/** The standbys reconnect after their restarts, so this also shows that the new password works. */
 async function upgradeMinor(site: DatabaseSite): Promise<void> {
   const isCurrent = `test /proc/$(head -1 ${POSTGRESQL.pidFile})/exe -ef ${POSTGRESQL_BIN}/postgres && echo new || echo old`;
 

@@ -39,7 +39,7 @@ function packages(): { readonly main: string; readonly tools: string; readonly r
   return { main, tools, rpm: join(output, `systole-${releaseVersion()}-1.${machine()}.rpm`) };
 }
 
-/** n1 gets the package; the others run the local build. */
+/** Boots three machines. The test installs the package on n1, where `run` runs; the others run the local build. */
 async function begin(t: TestContext) {
   const machines = systemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
   const cluster = await Cluster.create(t, { networks: true, machines });
@@ -68,8 +68,8 @@ function appConfiguration(cluster: Cluster, home: ClusterNode): string {
 type Run = (program: string, ...args: string[]) => string;
 
 /**
- * The test machine sees only linked units, lacks a device that PrivateDevices needs, and has the socket in a private
- * directory.
+ * Adapts the console's unit to the test machine, which sees only linked units, lacks a device that PrivateDevices
+ * needs, and has the socket in a private directory.
  */
 function linkWebUnit(run: Run, node: ClusterNode): void {
   run("ln", "-s", "/usr/lib/systemd/system/systole-web.service", "/run/systemd/system/");
@@ -97,7 +97,10 @@ async function webShowsNode(run: Run, url: string, token: string): Promise<void>
   await eventually(() => status() === "200", `the console at ${url} answers a query`, { state: status });
 }
 
-/** `directory`: "release" for the installed files, "current" for those of the running node. */
+/**
+ * Fakes an earlier version in package.json. `directory`: "release" for the installed files, "current" for those of the
+ * running node.
+ */
 function labelAsOldRelease(run: Run, directory: "release" | "current", version: string): void {
   run("sed", "-i", `s/"${releaseVersion()}"/"${version}"/`, `/usr/lib/systole/${directory}/package.json`);
 }
@@ -160,7 +163,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   await webShowsNode(run, "http://127.0.0.1:7900", token);
   const webPid = run("systemctl", "show", "--value", "--property=MainPID", "systole-web");
   assert.equal(run("stat", "--format=%U", `/proc/${webPid}`), "systole-web");
-  // Only a restart makes this take effect.
+  // TLS takes effect only at a restart, so it shows below that the upgrade has restarted the console.
   enableWebTls(run);
 
   const before = { node: show("MainPID"), program: program() };

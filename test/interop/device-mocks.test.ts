@@ -1,5 +1,5 @@
 // Checks the mocks of our drivers against independent clients: Debian's fence agents as black boxes, and the AWS SDK.
-// The mock of EC2 accepts a signature only if it is right, so these clients vouch for those of our driver. The
+// The mock of EC2 verifies signatures. If it accepts those of these clients, it can judge those of our driver. The
 // namespace has only loopback.
 
 import assert from "node:assert/strict";

@@ -19,7 +19,10 @@ const CONSTRAINT = "drbd-fence-by-handler-r0-mirror";
 const work = mkdtempSync(join(tmpdir(), "systole-drbd-"));
 after(() => rmSync(work, { recursive: true, force: true }));
 
-/** The package is only unpacked: installed, it would add udev rules and units to this machine. */
+/**
+ * Copies the handlers to `work`, and returns a reason to skip if that fails. The package is only unpacked: installed,
+ * it would add udev rules and units to this machine.
+ */
 function unpackHandlers(): string | false {
   const fetch = "apt-get -qq download drbd-utils && dpkg-deb --extract drbd-utils_*.deb .";
   const root = existsSync("/usr/lib/drbd/crm-fence-peer.9.sh") ? "/" : work;
@@ -42,7 +45,8 @@ exists connection name:r0 peer-node-id:1 role:Secondary
 exists device name:r0 volume:0 disk:$DISK
 exists peer-device name:r0 peer-node-id:1 volume:0 peer-disk:$PEER_DISK
 exists -"`,
-  // Its stop waits while the file "hold" exists.
+  // A stand-in for DRBD's agent. Its state file has the monitor's exit code (8: promoted). Its stop waits while the
+  // file "hold" exists.
   "agents/test/drbd": `state=${work}/state-$(crm_node -n)
 case $1 in
   meta-data) echo '<resource-agent name="drbd"><parameters><parameter name="drbd_resource"/></parameters></resource-agent>' ;;
@@ -103,54 +107,56 @@ test("DRBD's fence-peer handlers", { skip: unpackHandlers() }, async (t) => {
     );
     return found?.children[0]?.children[0]?.attributes["value"];
   };
-  const expect = async (node: ClusterNode, call: Call, code: number, only: ClusterNode | undefined) => {
+  // Runs the handler on `node`. Asserts its exit code, and which node the constraint then allows (undefined: no
+  // constraint).
+  const assertHandler = async (node: ClusterNode, call: Call, code: number, allowedNode: ClusterNode | undefined) => {
     const found = [await handler(node, call), await allowed(node)];
-    assert.deepEqual(found, [code, only?.name], readFileSync(join(work, "log"), "utf8").slice(-3_000));
+    assert.deepEqual(found, [code, allowedNode?.name], readFileSync(join(work, "log"), "utf8").slice(-3_000));
   };
   await promotion(two);
 
   await t.test("a reachable peer is kept from promotion, and its own handler fails", async () => {
-    await expect(one, { peer: two }, 4, one);
+    await assertHandler(one, { peer: two }, 4, one);
     await promotion(one);
-    await expect(two, { peer: one }, 1, one);
+    await assertHandler(two, { peer: one }, 1, one);
   });
 
   await t.test("an undo does not lift the constraint, but the other handler does", async () => {
     const { changes } = await cluster.client(one).call("cib-history", { limit: 20 });
     const number = changes.findLast(({ why }) => why.includes("cibadmin"))?.number;
     assert.match((await cluster.systole(one, "cib", "undo", `${number}`, "--yes", "--json")).out, /"protected"/);
-    await expect(one, { peer: two, isSynced: true }, 0, undefined);
+    await assertHandler(one, { peer: two, isSynced: true }, 0, undefined);
   });
 
   await t.test("of two primaries that race, one wins", async () => {
     const codes = await Promise.all([handler(one, { peer: two }), handler(two, { peer: one })]);
     const winner = cluster.node((await allowed()) ?? "");
     assert.deepEqual(codes, winner === one ? [4, 1] : [1, 4]);
-    await expect(winner, { peer: winner === one ? two : one, isSynced: true }, 0, undefined);
+    await assertHandler(winner, { peer: winner === one ? two : one, isSynced: true }, 0, undefined);
   });
 
   await t.test("a node that is stopping can still fence its peer", async () => {
     writeFileSync(join(work, "hold"), "");
     cluster.signal(three, "SIGTERM");
     await eventually(async () => (await cluster.client(three).call("status", {})).stopping, "the stop");
-    await expect(three, { peer: two }, 4, three);
-    await expect(three, { peer: two, isSynced: true }, 0, undefined);
+    await assertHandler(three, { peer: two }, 4, three);
+    await assertHandler(three, { peer: two, isSynced: true }, 0, undefined);
   });
 
   await t.test("a dead peer is unreachable until it is fenced", async () => {
     await cluster.powerOff(two);
-    await expect(one, { peer: two, disk: "Consistent" }, 5, undefined);
+    await assertHandler(one, { peer: two, disk: "Consistent" }, 5, undefined);
     await cluster.together(one, three);
     assert.equal((await cluster.systole(one, "fence", "confirm", two.name, "--yes")).code, 0);
     await eventually(() => cluster.status(one)?.nodes[1]?.state === "offline", "the confirmation");
-    await expect(one, { peer: two }, 7, one);
-    await expect(one, { peer: two, isSynced: true }, 0, undefined);
+    await assertHandler(one, { peer: two }, 7, one);
+    await assertHandler(one, { peer: two, isSynced: true }, 0, undefined);
   });
 
   await t.test("without quorum the handler fails, even before the node knows", async () => {
     await cluster.powerOff(three);
-    await expect(one, { peer: three }, 1, undefined);
+    await assertHandler(one, { peer: three }, 1, undefined);
     await eventually(() => cluster.status(one)?.quorum.quorate === false, "the loss of quorum");
-    await expect(one, { peer: three }, 1, undefined);
+    await assertHandler(one, { peer: three }, 1, undefined);
   });
 });

@@ -1,4 +1,7 @@
-// Drills the recipe of PostgreSQL under a writing client.
+// Runs `systole drill` on the recipe of PostgreSQL, while a client writes.
+//
+// A drill moves a service to each standby and back. `drill(words, exitCode)` runs the command. `proven` and `failed`
+// list the nodes on which the cluster has recorded a passed or a failed drill.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +19,7 @@ const skip = requires("namespaces", "overlays", {
   arping: "iputils-arping",
 });
 
-/** A valid setting, which only a start uses. */
+/** The setting is valid, but names a missing group. Only the next start fails because of it. */
 const BREAK_NEXT_START = "echo 'unix_socket_group = absent' > /etc/postgresql/15/main/conf.d/group.conf";
 
 test("a drill of PostgreSQL loses no write", { skip }, async (t) => {

@@ -1,4 +1,7 @@
-// Drills the recipes of nginx and HAProxy.
+// Runs `systole drill` on the recipes of nginx and HAProxy.
+//
+// A drill moves a service to each standby and back. `drill(words, exitCode)` runs the command. `proven` and `failed`
+// list the nodes on which the cluster has recorded a passed or a failed drill.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,6 +29,7 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
 
     await sh("systole constraint remove cli-prefer-web-ip");
     await assert.rejects(planDrill(session, "web", { checks: ["81"] }), { code: "check-failed" });
+    // Without --yes, the command is a usage error.
     assert.equal((await cluster.attempt(cluster.node("n1"), "systole drill web")).code, 64);
   });
 
@@ -103,7 +107,7 @@ test("a drill of HAProxy on two nodes", { skip }, async (t) => {
   );
   const { session, sh, moves, failed, drill } = operatorOf(cluster);
   const first = await planDrill(session, "balancer");
-  // The first drill leaves the service on the other node.
+  // The first drill leaves the service on the other node, so these names are for the time after it.
   const standby = cluster.node(first.plan.home);
   const home = first.plan.standbys[0]?.node;
 

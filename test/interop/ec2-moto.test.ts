@@ -27,7 +27,10 @@ async function startMoto(t: TestContext, directory: string): Promise<void> {
   await eventually(listens, "moto listens");
 }
 
-/** Returns a reader of the response's elements. Until `requireSignatures`, moto reads only the scope of a signature. */
+/**
+ * Calls moto's API with a made-up signature, which suffices until `requireSignatures`. Resolves with a function that
+ * reads an element of the response.
+ */
 async function administer(service: "ec2" | "iam", fields: Record<string, string>) {
   const authorization = `AWS4-HMAC-SHA256 Credential=MADEUP/20200101/${PLACE.region}/${service}/aws4_request`;
   const body = new URLSearchParams(fields);

@@ -20,7 +20,10 @@ const skip = requires(...SYSTEMD, "overlays", {
 
 const page = "docs/operate/everyday.md";
 
-/** Release 1.1 dies later than a start without `health` would notice. */
+/**
+ * A script that installs two releases of the application. 1.0 works. 1.1 dies after a second, which a start without the
+ * parameter `health` would not notice.
+ */
 const releases = (directory: string) => `
   mkdir -p /usr/local/lib/shop/1.0 /usr/local/lib/shop/1.1; cd /usr/local/lib/shop
   printf '#!${process.execPath}\\nrequire("http").createServer((_, out) => out.end("1.0")).listen(process.env.PORT)' > 1.0/shop
@@ -137,9 +140,11 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
       sh(
         `openssl req -x509 -newkey ed25519 -nodes -subj /CN=${name} -keyout ${live}/privkey.pem -out ${live}/fullchain.pem`,
       );
+    // Runs the deploy hook as certbot would, and resolves with its exit code.
     const hook = async () =>
       (await cluster.attempt(cluster.node("n1"), `RENEWED_LINEAGE=${live} /etc/letsencrypt/renewal-hooks/deploy/web`))
         .code;
+    // The common name of the certificate that each node serves.
     const served = async () =>
       (await everywhere("curl -ksv https://127.0.0.1/ 2>&1 | sed -n 's/.*subject: CN=//p'")).map((name) => name.trim());
 

@@ -1,5 +1,6 @@
-// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover.
-// Left out are the agents that need a manager or a shared disk on these machines.
+// Runs each bundled agent, exported as an OCF agent, with its real program under a real Pacemaker: start, crash
+// detection and failover. Left out are the agents that need a service manager or a shared disk, which these machines
+// lack.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -65,7 +66,10 @@ function resource(name: string, parameters: Agents[string]): string {
     : `<clone id="${name}-c"><meta_attributes id="${name}-m">${meta}</meta_attributes>${primitive}</clone>`;
 }
 
-/** Two nodes that run these agents. */
+/**
+ * Starts two nodes of Pacemaker with a resource for each agent. `onFirst` is a script for n1. Of the returned helpers,
+ * `begin` starts Pacemaker on a node, and `runs` and `failed` wait until all resources run there or have a fail count.
+ */
 async function pacemakerWith(t: TestContext, agents: Agents, constraints: string, onFirst = "") {
   const lab = new CorosyncRing(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
   t.after(() => lab.remove());

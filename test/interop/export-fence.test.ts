@@ -1,5 +1,6 @@
-// Tests exported fence devices as replacements for Pacemaker's fence agents: the lab's scenarios without the originals
-// and their tools, Pacemaker's own checks, and the fence agent schema.
+// Tests exported fence devices as replacements for Pacemaker's fence agents. They must pass the scenarios of
+// `fence-check` in ../shared/lab while the original agents and their tools are hidden, Pacemaker's own checks, and the
+// fence agent schema.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -17,6 +18,10 @@ const SCHEMA = "/usr/share/cluster/relaxng/metadata.rng";
 /** Programs hidden from the exported devices. */
 const ORIGINALS = /^(fence_.*|ipmitool|snmp(get|set|walk|getnext|bulkget))$/;
 
+/**
+ * `name`: the agent that the device replaces. `variable` gives its path to `fence-check`, whose `table` has `rows`
+ * scenarios.
+ */
 const AGENTS = [
   { device: "ipmi", name: "fence_ipmilan", variable: "FENCE_IPMILAN", table: "ipmi", rows: 42 },
   { device: "pdu", name: "fence_apc_snmp", variable: "FENCE_APC_SNMP", table: "apc", rows: 45 },
@@ -25,7 +30,10 @@ const AGENTS = [
 
 const run = promisify(execFile);
 
-/** The table also has a time limit for each scenario. On a busy machine a correct result may be late. */
+/**
+ * Judges a line of `fence-check` by its exit code and power state alone. `fence-check` also has a time limit for each
+ * scenario, which a correct result may miss on a busy machine.
+ */
 function isRight(line: string): boolean {
   const [, code, wantedCode, state, wantedState] =
     /rc=(\S+) \(want (\S+)\) state=(\S+) \(want (\S+)\)/.exec(line) ?? [];
@@ -80,6 +88,7 @@ describe("an exported fence device", () => {
     const ask = (input: string) =>
       spawnSync(path("fence_dummy"), { encoding: "utf8", input: `directory=${directory}\n${input}` });
     assert.equal(ask("action=off\nport=n2\nnodename=n2\nother=1\n").status, 0);
+    // `status` exits with 2 for off, and with 0 for on.
     assert.deepEqual([ask("action=status\nplug=n2\n").status, ask("action=status\nplug=n3\n").status], [2, 0]);
     assert.match(ask("action=off\n").stderr, /plug is missing/);
     assert.match(ask("action=dance\nplug=n2\n").stderr, /Unsupported action "dance"/);

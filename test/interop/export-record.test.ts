@@ -10,7 +10,10 @@ import { PROGRAM } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
 
-/** Its monitor appends a token to the record and reports the result. */
+/**
+ * An agent whose monitor appends five words to the record (WORD5 to WORD1), each by compare-and-set, and reports the
+ * result. The record begins with characters that XML must escape.
+ */
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "scribe", summary: "Appends to the record", parameters: Type.Object({ word: Type.String() }), permissions: { record: true },

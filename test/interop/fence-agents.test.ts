@@ -14,12 +14,14 @@ import { requires } from "../lab/requires.ts";
 const DIRECTORY = "/usr/sbin";
 /** These cannot report whether a node is off. */
 const REFUSED = ["heuristics_ping", "kdump", "ovh", "rcd_serial", "sbd", "watchdog"].map((name) => `fence_${name}`);
+/** Programs with the prefix of a fence agent that are none. */
 const TOOLS = ["fence_ack_manual", "fence_virtd"];
 
 const skip = requires({ [`${DIRECTORY}/fence_ipmilan`]: "fence-agents" });
 const agents = new InstalledFenceAgents([DIRECTORY]);
 const lookup = (type: string) => agents.lookup(type);
 
+/** The codes of the problems that validation finds in a device of that type with these parameters. */
 async function codes(type: string, parameters: Readonly<Record<string, string>>): Promise<string[]> {
   const settings = `<instance_attributes id="p">${pairs("p", { ...parameters, pcmk_host_list: "n1" })}</instance_attributes>`;
   const xml = `<configuration><resources><primitive id="d" class="stonith" type="${type}">${settings}</primitive></resources></configuration>`;

@@ -32,8 +32,8 @@ function ours(agents: AgentHarness, fixture: FilesystemFixture, { directory = "d
     agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
     return outcome === "done";
   };
-  // A scenario's short timeout is for the shell agent, which hangs. This one must answer, also if its process starts
-  // slowly.
+  // Ignore a scenario's short timeout, which is meant for Debian's agent where it hangs. Our agent must answer, also if
+  // its process starts slowly.
   const monitor = async (): Promise<string> => {
     const seen = await resource.call("monitor", { timeoutMs: CALL_MS, intervalMs: 1_000 });
     if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;
@@ -60,7 +60,7 @@ function debians(
       OCF_RESKEY_directory: fixture.path(directory),
       OCF_RESKEY_fstype: type,
       OCF_RESKEY_options: options,
-      // It derives the number of its attempts from this, one a second.
+      // Debian's agent derives the number of its attempts from this timeout, one a second.
       OCF_RESKEY_CRM_meta_timeout: "2000",
     };
     const args = ["-s", "KILL", `${timeoutMs / 1_000}`, "/usr/lib/ocf/resource.d/heartbeat/Filesystem", verb];

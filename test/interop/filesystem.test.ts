@@ -20,7 +20,7 @@ function run(program: string, ...args: readonly string[]): string {
 const isMounted = (directory: string): boolean =>
   readFileSync("/proc/self/mountinfo", "utf8").includes(` ${directory} `);
 
-/** Starts a process with its working directory there, and resolves once it is ready. */
+/** Starts a process that works in that directory. `script` runs first. Resolves once the process is ready. */
 async function occupant(directory: string, script: string): Promise<ChildProcess> {
   const child = spawn("sh", ["-c", `${script} echo here; while :; do sleep 0.1; done`], {
     cwd: directory,
@@ -54,6 +54,7 @@ inNamespaces("filesystem, in a mount namespace of its own", {}, () => {
     test("an image file is mounted on a new mount point, and keeps its data", async () => {
       const directory = join(folder, "made/by mount");
       const resource = disk(directory, { type: "ext4" });
+      // The second round reads what the first has written.
       for (const text of ["", "kept"]) {
         assert.equal(await resource.state(), "stopped");
         await resource.does("start");

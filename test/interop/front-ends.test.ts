@@ -1,5 +1,5 @@
-// Runs the short chapters of the front-end judge on a live cluster. `npm run soak -- front-ends` runs all of them, also
-// against Pacemaker.
+// Runs pcs, crmsh and other front ends on a live cluster: the short chapters (lists of commands) of
+// test/soak/front-ends. `npm run soak -- front-ends` runs all chapters, also against Pacemaker.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,8 @@
 // Tests that real Heartbeat daemons and Systole nodes accept each other as members, over each medium and with each
 // digest.
+//
+// The daemons are n1, n2, ..., and the Systole nodes ts1 and ts2. `new HeartbeatLab` takes the number of daemons, and
+// the Systole nodes. `lab.sees` waits until a daemon reports a node's status, and `lab.says` until a log has a text.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +11,10 @@ import { requires } from "../lab/requires.ts";
 import { HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
 const skip = requires(...HEARTBEAT);
-/** Each test uses a different medium and digest. All nine pairs take minutes: `npm run soak -- heartbeat`. */
+/**
+ * By default, three tests use a different medium and digest each. All nine pairs take minutes: `npm run soak --
+ * heartbeat`.
+ */
 const MEDIA = process.env["SYSTOLE_ALL_MEDIA"] === "1" ? ["ucast", "bcast", "mcast"] : [];
 const DIGESTS = ["crc", "md5", "sha1"];
 const LOSSY_MS = 8_000;
@@ -74,6 +80,7 @@ test("over multicast with crc and 15 % loss: every sequenced message is eventual
   for (const daemon of ["n1", "n2"]) lab.sees(daemon, "ts1", "active");
   await wait(LOSSY_MS);
   for (const daemon of ["n1", "n2"]) {
+    // Each side recovers from a gap more than twice.
     await lab.says("ts1", `No message of Heartbeat node ${daemon} is missing any more.`, 2);
     await lab.says(daemon, "No pkts missing from ts1!", 2);
     assert.doesNotMatch(lab.log(daemon), /Irretrievably lost|lost a lot/);

@@ -1,4 +1,7 @@
 // Compares ip-address with Debian's IPaddr2 in the same scenarios, and tests ip-address without its helper programs.
+//
+// A scenario returns its observations: "ok", "stopped" or "error" for each call of the agent, and other values. `ours`
+// lists those expected of the bundled agent, and `theirs` those of the OCF agent if they differ.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -47,12 +50,13 @@ function addresses(device = "eth0"): string {
   return (sh(`ip -o address show dev ${device} scope global`).match(/(?<=inet6? )\S+/g) ?? []).sort().join(" ");
 }
 
+/** IPaddr2's parameters for those of ip-address. */
 function translate({ address = "", device = "" }: Parameters): Parameters {
   const [ip = "", prefix = ""] = address.split("/");
   return { ip, cidr_netmask: prefix, nic: device };
 }
 
-const FIXED = "192.0.2.1/24 2001:db8::1/64";
+const STATIC_ADDRESSES = "192.0.2.1/24 2001:db8::1/64";
 
 function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Scenario {
   return {
@@ -66,7 +70,7 @@ function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Scenario {
       });
       return [...started, await vip("stop"), await vip("stop"), await vip("monitor"), addresses()];
     },
-    ours: ["stopped", "ok", "ok", "ok", "ok", "ok", "stopped", FIXED],
+    ours: ["stopped", "ok", "ok", "ok", "ok", "ok", "stopped", STATIC_ADDRESSES],
   };
 }
 
@@ -121,7 +125,7 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
       const vip = resource({ ...V4, address: "192.0.2.010/24" });
       return [await vip("start"), await vip("stop"), addresses()];
     },
-    ours: ["error", "ok", FIXED],
+    ours: ["error", "ok", STATIC_ADDRESSES],
   },
   "The interface goes down": {
     async play({ resource }) {
@@ -136,6 +140,7 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   "The interface is down at the start": {
     async play({ resource }) {
       sh("ip link set eth0 down");
+      // The flags end in 3 if the interface is up.
       return [await resource(V4)("start"), readFileSync("/sys/class/net/eth0/flags", "utf8").trim().endsWith("3")];
     },
     ours: ["error", false],
@@ -213,6 +218,7 @@ inNamespaces("ip-address beside IPaddr2", { skip }, () => {
       return announcementCount("arp") - before;
     };
     await vip.does("start");
+    // `monitors(n)` runs n monitors, and resolves with the number of their announcements.
     assert.ok((await monitors(4)) >= 2);
     await monitors(1);
     assert.equal(await monitors(3), 0);

@@ -32,9 +32,11 @@ test("a virtual IP that systemd-networkd removes is added again, and nothing res
 
   const sh = (script: string) => machine.run("sh", "-ec", script);
   const hasAll = () => ADDRESSES.every((address) => sh("ip address show dev eth0").includes(address));
+  // Counts the log lines about a restored address. Each advises this setting.
   const restorations = () => cluster.log(node).split("KeepConfiguration=static").length - 1;
   const disturbances = (since: number) =>
     cluster.watch.events.slice(since).filter(({ code }) => /^stop|fail/.test(code));
+  // 198.51.100.77 belongs to no resource. It shows whether the restart removes foreign addresses.
   const restartNetworkd = async () => {
     sh("ip address replace 198.51.100.77/32 dev eth0; systemctl restart systemd-networkd");
     await eventually(() => sh(`cat /run/systemd/netif/links/${INDEX}`).includes("=configured"), "eth0 is configured");

@@ -1,5 +1,8 @@
 // Tests ip-address where it could disconnect a node: routes that others claim or change (`source`), and the node's own
 // address.
+//
+// With `source`, a resource makes its address the source address of the routes. The tests call such a resource "a
+// source".
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -10,6 +13,7 @@ import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
+/** Makes a monitor a probe. */
 const PROBE = { intervalMs: 0 };
 
 function sh(script: string): string {
@@ -32,8 +36,10 @@ function reset(own = "192.0.2.1/24"): void {
     ip address add ${own} dev eth0; ip route add default via 192.0.2.254 dev eth0 onlink`);
 }
 
-/** Runs the agent in a separate process. */
-function node(t: TestContext) {
+/**
+ * Starts a plugin host, so that the agent runs in a separate process. Returns a function that defines a resource in it.
+ */
+function newHost(t: TestContext) {
   const agents = new AgentHarness();
   t.after(() => agents.close());
   return (id: string, address: string, source = "true") => ({
@@ -50,7 +56,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
   test("an adopted address is set up like a started one, also after an earlier stop, but not by a probe or while unmanaged", async (t) => {
     reset();
     const before = routes();
-    const resource = node(t);
+    const resource = newHost(t);
     const [vip, version6] = [resource("a", "192.0.2.10/24"), resource("b", "2001:db8::10/64", "false")];
 
     for (let round = 0; round < 2; round += 1) {
@@ -68,18 +74,18 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
     }
   });
 
-  for (const [name, own, prefix, isApart] of [
+  for (const [name, ownAddress, prefix, inTwoProcesses] of [
     ["in one process", "192.0.2.1/24", 24, false],
     ["in two processes", "192.0.2.1/24", 24, true],
     ["without a route to the network", "192.0.2.1/32", 32, false],
   ] as const) {
     test(`of two sources ${name}, the first keeps the routes until it stops`, async (t) => {
-      reset(own);
+      reset(ownAddress);
       const before = routes();
-      const vip = node(t);
+      const vip = newHost(t);
       const [first, second] = [
         vip("a", `192.0.2.10/${prefix}`),
-        (isApart ? node(t) : vip)("b", `192.0.2.11/${prefix}`),
+        (inTwoProcesses ? newHost(t) : vip)("b", `192.0.2.11/${prefix}`),
       ];
       await first.does("start");
       await second.does("start");
@@ -99,7 +105,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
   test("two sources start and stop at the same time", async (t) => {
     reset();
     const before = routes();
-    const vip = node(t);
+    const vip = newHost(t);
     const both = [vip("a", "192.0.2.10/24"), vip("b", "192.0.2.11/24")];
     await Promise.all(both.map((one) => one.does("start")));
     assert.deepEqual(await Promise.all(both.map((one) => one.state())), ["running", "running"]);
@@ -112,7 +118,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
     reset();
     const before = routes();
     sh("ip address add 192.0.2.5/24 dev eth0; ip route replace default via 192.0.2.254 dev eth0 onlink src 192.0.2.5");
-    const vip = node(t)("a", "192.0.2.10/24");
+    const vip = newHost(t)("a", "192.0.2.10/24");
     await vip.does("start");
     sh("ip address del 192.0.2.5/24 dev eth0");
     await vip.does("stop");
@@ -121,7 +127,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
 
   test("a monitor adopts new and rewritten routes, and a stop restores no deleted route", async (t) => {
     reset();
-    const vip = node(t)("a", "192.0.2.10/24");
+    const vip = newHost(t)("a", "192.0.2.10/24");
     sh("ip route add 203.0.113.128/25 via 192.0.2.3");
     await vip.does("start");
     const renewed = "default via 192.0.2.253 proto dhcp src 192.0.2.1";
@@ -144,7 +150,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
 
   test("a route that cannot be changed is a warning", async (t) => {
     reset();
-    const vip = node(t)("a", "192.0.2.10/24");
+    const vip = newHost(t)("a", "192.0.2.10/24");
     await vip.does("start");
     // Its gateway is unreachable afterwards, so the kernel refuses to change it.
     sh("ip route add 10.9.0.1 dev eth0; ip route add 203.0.113.0/24 via 10.9.0.1; ip route del 10.9.0.1");
@@ -155,7 +161,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
 
   test("the local end of a point-to-point link is not mistaken for another source", async (t) => {
     reset("192.0.2.1 peer 192.0.2.2");
-    const vip = node(t)("a", "192.0.2.10");
+    const vip = newHost(t)("a", "192.0.2.10");
     await vip.does("start");
     assert.equal(sourceFor("192.0.2.2"), "192.0.2.10");
   });
@@ -163,7 +169,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
   test("the route to a source's network is removed with its only address", async (t) => {
     reset();
     const before = routes();
-    const vip = node(t)("a", "203.0.113.10/24");
+    const vip = newHost(t)("a", "203.0.113.10/24");
     await vip.does("start");
     await vip.does("stop");
     assert.deepEqual(routes(), before);
@@ -176,7 +182,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
     const link = createSocket("udp4").bind(7001, "192.0.2.1");
     t.after(() => link.close());
     await once(link, "listening");
-    const vip = node(t);
+    const vip = newHost(t);
     const [typo, found] = [vip("typo", "192.0.2.1/24", "false"), vip("found", "192.0.2.10/24", "false")];
     assert.deepEqual([await typo.state(PROBE), await found.state(PROBE), found.report()], ["running", "running", ""]);
     assert.match(typo.report(), /degraded.*192\.0\.2\.1 /);

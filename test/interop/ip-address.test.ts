@@ -11,11 +11,12 @@ import { eventually } from "../eventually.ts";
 import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
+/** Network namespaces: HERE is the node, THERE its neighbour, and NEXT the next holder of an address. */
 const HERE = `systole-ip-${process.pid}-a`;
 const THERE = `systole-ip-${process.pid}-b`;
 const NEXT = `systole-ip-${process.pid}-c`;
 const DEVICE = "v0";
-const WRONG_PLACE = "02:00:00:00:00:01";
+const WRONG_MAC = "02:00:00:00:00:01";
 
 function ip(...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync("ip", args, { encoding: "utf8" });
@@ -41,7 +42,7 @@ function runIn(t: TestContext, namespace: string, script: string): void {
   t.after(() => child.kill("SIGKILL"));
 }
 
-/** It never sends, and reconnects at once. */
+/** A client that never sends, and reconnects at once. */
 function subscriberScript(host: string, port: number): string {
   return `(function connect() { net.connect(${port}, "${host}").on("error", () => {}).on("close", connect); })();`;
 }
@@ -81,7 +82,7 @@ describe("ip-address with the real ip", { skip }, () => {
 
   /** Gives the neighbour a stale entry for the address, which `perform` must correct. */
   const assertAnnounces = async (address: string, perform: () => Promise<void>): Promise<void> => {
-    ip("-n", THERE, "neigh", "replace", address, "lladdr", WRONG_PLACE, "dev", DEVICE, "nud", "stale");
+    ip("-n", THERE, "neigh", "replace", address, "lladdr", WRONG_MAC, "dev", DEVICE, "nud", "stale");
     await perform();
     const mac = /link\/ether (\S+)/.exec(ip("-n", HERE, "link", "show", DEVICE))?.[1];
     assert.ok(mac);
@@ -147,7 +148,7 @@ describe("ip-address with the real ip", { skip }, () => {
     // The client never learns of the move, and this node remembers an earlier holder.
     const [, mac = ""] = /link\/ether (\S+)/.exec(ip("-n", HERE, "link", "show", DEVICE)) ?? [];
     ip("-n", THERE, "neigh", "replace", address, "lladdr", mac, "dev", DEVICE, "nud", "permanent");
-    ip("-n", HERE, "neigh", "replace", address, "lladdr", WRONG_PLACE, "dev", DEVICE, "nud", "reachable");
+    ip("-n", HERE, "neigh", "replace", address, "lladdr", WRONG_MAC, "dev", DEVICE, "nud", "reachable");
     runIn(t, THERE, subscriberScript(address, port));
     const isQueued = () => ip("-n", HERE, "neigh", "show", address).includes("INCOMPLETE");
     await eventually(() => ip("netns", "exec", THERE, "ss", "-Htn", "dst", address) !== "", "the client connects");

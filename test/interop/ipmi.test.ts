@@ -13,9 +13,9 @@ import { requires } from "../lab/requires.ts";
 import { realUdp } from "../real-udp.ts";
 import { ADDRESS, FenceHarness, reasonOf } from "./fence-harness.ts";
 
-/** Where a response is expected: a simulator may wait seconds for a core. */
+/** The timeout where a response is expected: a simulator may wait seconds for a core. */
 const PATIENT_MS = 60_000;
-/** Only where no response is expected. */
+/** The timeout where no response is expected. */
 const IMPATIENT = { answerTimeout: "50ms" };
 
 const ENGINES = [

@@ -33,6 +33,7 @@ function directoryFor(t: TestContext): string {
   return directory;
 }
 
+/** The text of a VRRP instance with its own address and check. `at` is its number. */
 function instance(at: number, check: string, user = "", notify = ""): string {
   return `vrrp_script check${at} {\nscript "${check}"\ntimeout 60\n${user && `user ${user}`}\n}
 vrrp_instance router${at} {\ninterface eth0\nvirtual_router_id ${at + 1}\nversion 3\nadvert_int 0.1
@@ -57,6 +58,7 @@ for (const globals of ["", "enable_script_security", "enable_script_security\nsc
     writeFileSync(`${cwd}/conf`, text, { mode: 0o644 });
 
     const { content } = await imported(text);
+    // Each script that keepalived runs leaves a file with its name in ran/.
     const names = CASES.flatMap((_, at) => [`check-${at}.`, `notify-${at}.`]);
     const converted = names.filter((name) => content.includes(`run ${name}`) || content.includes(`real ${name}`));
 

@@ -44,7 +44,10 @@ vrrp_instance VI_1 {
 
 const NOTIFY_SCRIPT = '#!/bin/sh\necho "$(id -un) $# $1 $2 $3 $4" >> /run/notified\n';
 
-/** Each step moves the address, so none can pass by the state before it. */
+/**
+ * Each step runs a script on a node. Then `holders` have the address, and `states` are the last notifications of n1 and
+ * n2. Each step moves the address, so none can pass by the state before it.
+ */
 const STEPS = [
   { on: "n1", script: "touch /run/slow", holders: ["n2"], states: ["BACKUP", "MASTER"] },
   { on: "n2", script: "touch /run/slow", holders: ["n1"], states: ["MASTER", "BACKUP"] },

@@ -10,7 +10,7 @@ import { COROSYNC, CorosyncRing, machinesOf } from "../lab/testbed.ts";
 import { ADDRESSES, HEARTBEAT, HeartbeatLab } from "./heartbeat-lab.ts";
 
 const LEAST_BYTES = 2 ** 20;
-/** Attributes of all nodes together; 1 kB each, incompressible. */
+/** The number of attributes of all nodes together. Each has 1 kB of random base64. */
 const ATTRIBUTES = 1_050;
 const ATTRIBUTE_BYTES = 750;
 

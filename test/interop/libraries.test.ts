@@ -1,5 +1,8 @@
 // Tests popular npm libraries over several calls, and some in a running cluster, with the default memory limit. Runs
 // in an isolated network namespace, because one of them is a cloud SDK.
+//
+// Each library has an agent that turns a switch on and off in a service, such as a row in a database. `isOn` reads that
+// switch without the library. Some libraries have no service.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

@@ -21,8 +21,8 @@ const skip = requires({ virsh: "libvirt-clients" });
 const { power, setPower, list, check } = libvirt.spec;
 
 /**
- * The domain after these commands. The device's mutating commands are appended, and all are replayed before the next
- * one.
+ * A context for the device, whose domain is in the state after these virsh commands. The driver forgets all changes
+ * when virsh exits, so each call first replays `history`, to which the device's changes are appended.
  */
 function machineAfter(...history: string[]) {
   const run = (command: string): Partial<RunResult> => {

@@ -1,4 +1,7 @@
 // Servers that an operator restarts or promotes by hand during maintenance, in clusters set up by the recipes.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +20,10 @@ test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the 
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   const [one, two] = [cluster.node("n1"), cluster.node("n2")];
   const data = "/var/lib/postgresql/15/main";
-  /** Resolves with a command that finds the commit in a kept directory. */
+  /**
+   * Commits a table on that node alone. Resolves with a command that finds the table in a data directory that the agent
+   * has set aside (`.kept-*`).
+   */
   const commit = async (node: ClusterNode, table: string) => {
     const create = `SET synchronous_commit = local; CREATE TABLE ${table} AS SELECT 'only in ${table}'`;
     const sql = `${create}; SELECT pg_relation_filepath('${table}')`;
@@ -87,6 +93,8 @@ test("Redis: a primary that was restarted by hand is replaced, and one that refu
   const second = await primary();
   await cluster.sh(second, `${cli} CONFIG SET maxmemory 1 min-replicas-to-write 5`);
   assert.match((await cluster.attempt(second, `${cli} SET more refused 2>&1`)).out, /OOM|NOREPLICAS/);
+  // The marker is the replication position that the agent stores in the data. It must advance although writes are
+  // refused.
   const marker = () => cluster.sh(second, `${cli} FCALL_RO systole_position 0`);
   const earlier = await marker();
   await eventually(async () => (await marker()) !== earlier, "a new marker");

@@ -93,6 +93,7 @@ async function testDefaults(t: TestContext, db: RecipeService, node: ClusterNode
 
   await t.test("an empty directory is not initialized, and a failed start has the server's message", async () => {
     await cluster.sh(node, "mkdir -p /srv/empty; chown mysql /srv/empty");
+    // 5 is OCF's "not installed".
     await db.agentRun(node, "start mariadb --params dataDirectory=/srv/empty", 5);
     assert.equal(await cluster.sh(node, "ls -A /srv/empty"), "");
 
@@ -131,6 +132,7 @@ function defineTests(): void {
     const db = new RecipeService(cluster, "db");
     for (const [page, name] of PROCEDURES["mariadb-recipe"]) await followProcedure(cluster, { page, name });
     await assertHealthy((script) => cluster.attempt(cluster.node("n1"), script));
+    // From here on, only an event can trigger a recovery.
     await db.monitorEvery("1h");
 
     await testFailovers(t, db);

@@ -1,4 +1,7 @@
 // Tests ocf:heartbeat:mariadb with real servers: it elects the first primary itself, and its replicas take over.
+//
+// `first(cluster)` is the node through which the test reads the status; `first(cluster, name)` avoids the named node.
+// `promoted` waits for a promoted instance, and resolves with its node's name.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

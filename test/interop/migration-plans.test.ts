@@ -16,6 +16,7 @@ const survey = surveyOf({
 });
 
 test("both schedulers recover a service alike", { skip }, async () => {
+  // `now` compares the plans for the present state, and `losses` those for the loss of each node.
   const { now, losses } = await checkMigration(survey, await convert(survey));
   assert.deepEqual(
     [now, ...losses].map(({ differences }) => differences),

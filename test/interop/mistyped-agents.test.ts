@@ -75,7 +75,8 @@ test("mistyped resources fence nobody, and a bystander loses no request", { skip
     "no stop has failed",
   );
 
-  // One is blocked after its probes, and the other after its start.
+  // A correction unblocks both ethmonitor, which is blocked after its probes, and Route, which is blocked after its
+  // start.
   await systole("resource update ethmonitor --param interface=eth0 --param repeat_count=5 --yes --wait");
   await systole("resource update Route --param destination=10.78.0.0/24 --param device=eth0 --yes --wait");
   for (const id of ["ethmonitor", "Route"])

@@ -61,6 +61,7 @@ test("a Pacemaker service keeps running while Systole takes over", { skip }, asy
     readFileSync(join(directory, "n1/log"), "utf8"),
     /Pacemaker \(process \d+\) runs services on this machine, too/,
   );
+  // While Pacemaker runs the resource, Systole refuses the configuration as invalid data (exit code 65).
   const early = attempt("n1", ...systole, "cib", "apply", cib);
   assert.equal(early.status, 65);
   assert.match(early.stderr, /Pacemaker \(process \d+\) runs on this machine and has the resource app, too/);

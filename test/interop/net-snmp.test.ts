@@ -18,6 +18,7 @@ rwuser aes priv
 rwuser des priv
 `;
 
+/** The code for the sandbox. Its step `move` opens the session `key`, sets sysLocation to `path`, and reads it back. */
 const SOURCE = `import { promisify } from "node:util";
 import snmp from "net-snmp";
 const LOCATION = "1.3.6.1.2.1.1.6.0";

@@ -1,5 +1,8 @@
 // Compares the bundled nginx agent with Debian's OCF agent in the same scenarios, and tests both web servers when
 // another server holds their port.
+//
+// A scenario returns its observations: "ok", "stopped" or "error" for each call of the agent, and other values. `ours`
+// lists those expected of the bundled agent, and `theirs` those of the OCF agent if they differ.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -125,7 +128,8 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   "nginx was started outside the cluster": {
     async play(stage) {
       const configuration = configure(stage.directory, "return 200 one;");
-      // The limit on file locks marks what the plugin host of this test has started.
+      // The plugin host marks its processes by their limit on file locks. Set another limit, so that this server does
+      // not inherit the mark.
       await foreignServer(stage.t, "prlimit", "--locks=1024", "nginx", "-c", configuration, "-g", "daemon off;");
       const nginx = stage.resource({ configuration, url: URL });
       return [await nginx("monitor"), await nginx("start"), answer()];

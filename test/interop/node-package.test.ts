@@ -17,7 +17,7 @@ import { requires } from "../lab/requires.ts";
 import { writeNodeArchive } from "./node-archive.ts";
 
 const GLIBC = /^(lib(c|m|dl|rt|pthread)\.so|ld-linux)/;
-/** The minor version that the packages require: that of RHEL 8. */
+/** The minor version of glibc that the packages require: that of RHEL 8. */
 const GLIBC_MINOR = 28;
 
 function scratch(t: TestContext): string {

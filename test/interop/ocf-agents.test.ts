@@ -1,4 +1,7 @@
 // Runs Debian's OCF agents in clusters of the built program.
+//
+// `first(cluster)` is the node through which the test reads the status; `first(cluster, name)` avoids the named node.
+// `promoted` waits for a promoted instance, and resolves with its node's name.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,7 @@
 // Tests ocf:heartbeat:apache with the real server: status page monitoring, restart after a crash, and failover with its
 // address.
+//
+// `first(cluster)` is the node through which the test reads the status; `first(cluster, name)` avoids the named node.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";

@@ -1,5 +1,7 @@
 // Tests disk agents with a real shared disk: ocf:heartbeat:Filesystem and exportfs move with it, and LVM-activate needs
 // a volume.
+//
+// `first(cluster)` is the node through which the test reads the status.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -80,26 +82,26 @@ test("a disk moves with its mount options and its exports: on request, and when 
   const disk = join(cluster.directory, "disk");
   const seen = async (node: string, path: string): Promise<string> =>
     readFileSync(join(await procDirectory(cluster, node), path), "utf8");
-  const isHere = async (node: string): Promise<void> => {
+  const assertServesOn = async (node: string): Promise<void> => {
     assert.match(await seen(node, "mounts"), new RegExp(` ${disk} ext4 rw,noatime,.*data=journal`));
     assert.match(await seen(node, "root/var/lib/nfs/etab"), new RegExp(`^${disk}/data\\t${CLIENTS}\\(rw,.*fsid=1,`));
   };
 
   const one = await cluster.runs(first(cluster), "exports");
-  await isHere(one);
-  const ofOne = join(await procDirectory(cluster, one), "root", disk);
-  assert.equal(readFileSync(join(ofOne, "data/page"), "utf8"), "written before");
-  await pollUntil("a monitor writes", () => `${existsSync(join(ofOne, ".Filesystem_status"))}`, "true");
-  writeFileSync(join(ofOne, "data/page"), "written later");
+  await assertServesOn(one);
+  const diskOnFirst = join(await procDirectory(cluster, one), "root", disk);
+  assert.equal(readFileSync(join(diskOnFirst, "data/page"), "utf8"), "written before");
+  await pollUntil("a monitor writes", () => `${existsSync(join(diskOnFirst, ".Filesystem_status"))}`, "true");
+  writeFileSync(join(diskOnFirst, "data/page"), "written later");
   assert.equal((await cluster.systole(first(cluster), "standby", one)).code, 0);
 
   const two = await cluster.runs(first(cluster), "exports", (on) => on !== one);
-  await isHere(two);
-  assert.equal(existsSync(join(ofOne, "data")), false, "unmounted where it was");
+  await assertServesOn(two);
+  assert.equal(existsSync(join(diskOnFirst, "data")), false, "unmounted where it was");
 
   await cluster.powerOff(cluster.node(two));
   const three = await cluster.runs(cluster.node(one), "exports", (on) => on !== two);
-  await isHere(three);
+  await assertServesOn(three);
   assert.equal(await seen(three, `root${disk}/data/page`), "written later");
   assert.deepEqual(cluster.status(cluster.node(one))?.failedOperations, []);
 });

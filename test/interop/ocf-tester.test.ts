@@ -14,7 +14,8 @@ import { requires } from "../lab/requires.ts";
 const TIME_MS = 240_000;
 const NETWORK = `ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && mount -t sysfs sysfs /sys`;
 
-interface Tried {
+/** How to test one agent: a program that it needs, the Debian package of that program, and its parameters. */
+interface AgentCase {
   readonly program: string;
   readonly debian: string;
   readonly parameters: Readonly<Record<string, string>>;
@@ -22,7 +23,7 @@ interface Tried {
   readonly before?: string;
 }
 
-function triedIn(directory: string): Readonly<Record<string, Tried>> {
+function casesIn(directory: string): Readonly<Record<string, AgentCase>> {
   const file = (name: string, text: string): string => {
     writeFileSync(join(directory, name), text);
     return join(directory, name);
@@ -81,14 +82,14 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
   // ocf-tester reads the metadata as the user nobody.
   chmodSync(directory, 0o755);
   after(() => rmSync(directory, { recursive: true, force: true }));
-  const tried = triedIn(directory);
+  const cases = casesIn(directory);
 
   test("every bundled agent is covered", () => {
     const names = bundledAgentNames();
-    assert.deepEqual([...Object.keys(tried), "systemd-unit", "container", "virtual-machine"].sort(), names);
+    assert.deepEqual([...Object.keys(cases), "systemd-unit", "container", "virtual-machine"].sort(), names);
   });
 
-  for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {
+  for (const [name, { program, debian, parameters, before }] of Object.entries(cases)) {
     const skip = requires({ "ocf-tester": "resource-agents", [program]: debian }, "namespaces");
     test(name, { skip }, () => {
       const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, directory], { encoding: "utf8" });

@@ -30,6 +30,7 @@ test("an agent is traced as a whole, or in one operation, also while its service
   const node = first(cluster);
   cluster.start(node);
   await cluster.together(node);
+  // Trace directories: for every operation of `all`, for the start of `some`, and later for the monitor of `some`.
   const [whole, one, later] = ["whole", "one", "later"].map((name) => join(cluster.directory, name));
   assert.ok(whole && one && later);
   const state = (id: string) => ({ state: join(cluster.directory, `${id}.state`) });

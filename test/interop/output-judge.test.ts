@@ -1,4 +1,5 @@
-// A sample of the output judge (`npm run soak -- output` runs all of it), and crm_mon's XML against Pacemaker's schema.
+// Compares the output of our crm_mon and crm_resource with Debian's, on a sample of the reference cases (`npm run soak
+// -- output` runs all). Also validates crm_mon's XML against Pacemaker's schema.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

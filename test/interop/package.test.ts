@@ -11,6 +11,7 @@ import { nodeRelease } from "../../runtime/packaging/node-release.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const directory = mkdtempSync(join(tmpdir(), "systole-package-"));
+/** The project in which the package is installed. */
 const here = join(directory, "here");
 /** `npx` would add the start of npm to each call. */
 const SYSTOLE = join(here, "node_modules/.bin/systole");
@@ -38,7 +39,7 @@ function run(cwd: string, program: string, ...args: readonly string[]): Promise<
   });
 }
 
-async function done(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
+async function mustRun(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
   const { code, out } = await run(cwd, program, ...args);
   assert.equal(code, 0, `${program} ${args.join(" ")}: ${out}`);
   return out;
@@ -53,12 +54,12 @@ try {
 
 before(async () => {
   if (skip !== false) return;
-  await done(ROOT, "npm", "pack", "--pack-destination", directory);
+  await mustRun(ROOT, "npm", "pack", "--pack-destination", directory);
   const [tarball] = readdirSync(directory).filter((name) => name.endsWith(".tgz"));
   assert.ok(tarball);
   mkdirSync(here);
   writeFileSync(join(here, "package.json"), '{ "name": "here", "type": "module" }\n');
-  await done(here, "npm", "install", `../${tarball}`, "typescript@5.9.3", "@types/node@20", ...QUIET);
+  await mustRun(here, "npm", "install", `../${tarball}`, "typescript@5.9.3", "@types/node@20", ...QUIET);
 });
 after(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -72,7 +73,7 @@ test("the package contains the runtime and all licences, but no tests or sources
 });
 
 test("the demo fails over", { skip }, async () => {
-  const out = await done(here, SYSTOLE, "demo", "--once", "--json");
+  const out = await mustRun(here, SYSTOLE, "demo", "--once", "--json");
   assert.match(out.trim().split("\n").at(-1) ?? "", /^\{"ok":true/);
 });
 
@@ -87,10 +88,10 @@ const agent = defineResourceAgent({
 console.log(typeof testResourceAgent, await agent.spec.monitor(createFakeWorld().context({ watts: 7 })));
 `;
   writeFileSync(join(here, "lamp.mjs"), text);
-  assert.match(await done(here, "node", "lamp.mjs"), /^function running/);
+  assert.match(await mustRun(here, "node", "lamp.mjs"), /^function running/);
   writeFileSync(join(here, "lamp.ts"), text);
   const strict = ["--noEmit", "--strict", "--skipLibCheck", "--target", "es2022", "--types", "node"];
-  await done(here, TSC, ...strict, "--module", "esnext", "--moduleResolution", "bundler", "lamp.ts");
+  await mustRun(here, TSC, ...strict, "--module", "esnext", "--moduleResolution", "bundler", "lamp.ts");
   writeFileSync(join(here, "wrong.ts"), text.replace("params.watts", "params.wats"));
   const wrong = await run(here, TSC, ...strict, "--module", "nodenext", "lamp.ts", "wrong.ts");
   assert.match(wrong.out, /^wrong\.ts.*'wats'.*\n$/, "the misspelling is the only error");
@@ -100,10 +101,10 @@ test("a new plugin project is created in the working directory, and its test pas
   skip,
 }, async () => {
   mkdirSync(join(here, "work"));
-  await done(join(here, "work"), "npx", "systole", "new", "resource-agent", "lamp-post");
+  await mustRun(join(here, "work"), "npx", "systole", "new", "resource-agent", "lamp-post");
   const project = join(here, "work/lamp-post");
   assert.ok(existsSync(join(project, "lamp-post.ts")));
-  assert.match(await done(project, "npm", "test", "--offline"), /pass [1-9]/);
+  assert.match(await mustRun(project, "npm", "test", "--offline"), /pass [1-9]/);
 });
 
 test("a project with a cluster scenario conforms, installs elsewhere, and takes a new copy of Systole", {
@@ -111,25 +112,25 @@ test("a project with a cluster scenario conforms, installs elsewhere, and takes 
 }, async () => {
   const page = readFileSync(join(ROOT, "docs/plugins/test-in-a-cluster.md"), "utf8");
   const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
-  await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
+  await mustRun(here, SYSTOLE, "new", "resource-agent", "my-agent");
   const project = join(here, "my-agent");
   writeFileSync(join(project, "story.test.ts"), `${story}\n`);
   assert.match(
-    await done(project, "npx", "systole", "conform", "my-agent.ts"),
+    await mustRun(project, "npx", "systole", "conform", "my-agent.ts"),
     /my-agent: \d+ passed, 0 failed, \d+ not checked\./,
   );
 
-  await done(project, "npm", "install", ...QUIET);
+  await mustRun(project, "npm", "install", ...QUIET);
   assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);
   const copy = join(directory, "copy");
   cpSync(project, copy, { recursive: true, filter: (path) => path !== join(project, "node_modules") });
-  await done(copy, "npm", "ci", ...QUIET);
-  await done(copy, "npm", "run", "types");
-  assert.match(await done(copy, "npm", "test"), /the shop fails over.*pass [1-9]/s);
+  await mustRun(copy, "npm", "ci", ...QUIET);
+  await mustRun(copy, "npm", "run", "types");
+  assert.match(await mustRun(copy, "npm", "test"), /the shop fails over.*pass [1-9]/s);
 
   writeFileSync(join(here, "node_modules/systole/docs/upgraded.md"), "");
-  await done(here, SYSTOLE, "vendor", copy);
-  await done(copy, "npm", "install", ...QUIET);
+  await mustRun(here, SYSTOLE, "vendor", copy);
+  await mustRun(copy, "npm", "install", ...QUIET);
   assert.ok(existsSync(join(copy, "node_modules/systole/docs/upgraded.md")));
 });
 
@@ -146,19 +147,19 @@ for (const version of ["10.9.11", "11.21.3", "12.2.3"])
     skip,
   }, async () => {
     const tools = join(directory, `npm-${version}`);
-    await done(directory, "npm", "install", "--prefix", tools, `npm@${version}`, ...QUIET);
+    await mustRun(directory, "npm", "install", "--prefix", tools, `npm@${version}`, ...QUIET);
     // npm 12 does not run on Node.js 20.
     const path = [join(tools, "node_modules/.bin"), dirname((await nodeRelease()).program), env["PATH"]].join(":");
-    const npm = (...args: string[]) => done(directory, "env", `PATH=${path}`, "npm", ...args);
+    const npm = (...args: string[]) => mustRun(directory, "env", `PATH=${path}`, "npm", ...args);
     assert.equal((await npm("--version")).split("\n")[0], version);
     const prefix = join(tools, "global");
-    const commit = (await done(ROOT, "git", "rev-parse", "HEAD")).slice(0, 7);
+    const commit = (await mustRun(ROOT, "git", "rev-parse", "HEAD")).slice(0, 7);
 
     await npm(...gitInstallation(), "--prefix", prefix, ...QUIET);
 
     const packed = readdirSync(join(here, "node_modules/systole")).sort();
     assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
-    assert.equal((await done(directory, join(prefix, "bin/systole"), "--version")).trim().split("+")[1], commit);
+    assert.equal((await mustRun(directory, join(prefix, "bin/systole"), "--version")).trim().split("+")[1], commit);
     // This needs esbuild and Deno, which are not bundled, and whose installation scripts npm 12 does not run.
-    await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
+    await mustRun(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
   });

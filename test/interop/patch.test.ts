@@ -32,7 +32,10 @@ async function buildCluster({ cluster, sh }: Site): Promise<void> {
   await followRecipe(cluster, "docs/reference/agents/nginx.md", (script) => onSite(script).replace(".10/24", ".11/24"));
 }
 
-/** Returns a function that reads the alerts so far, except those that end a risk. */
+/**
+ * Adds an alert agent. Returns a function that reads the alerts so far, except those that announce the end of a
+ * problem.
+ */
 async function addPager({ cluster, sh }: Site): Promise<() => string> {
   const file = join(cluster.directory, "pages");
   writeFileSync(file, "");
@@ -95,6 +98,7 @@ test("a failed patch halts and alerts; resumed, it causes no lost write, inciden
 
   await clients.assertStored(await clients.served());
   await clients.stop();
+  // The primary's node is upgraded last.
   assert.deepEqual(upgraded().slice(2), [primary.name]);
   assert.deepEqual(cluster.status(primary)?.leftBehind, []);
   assert.deepEqual(await incidents(), earlierIncidents);

@@ -1,5 +1,7 @@
 // Tests that Pacemaker's tools preserve the plugin lock in the CIB when they validate it, plan with it and change
 // something else.
+//
+// The plugin lock records the version, checksum and permissions of each added plugin.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,8 @@
 // Tests PostgreSQL with the settings of a real installation: a WAL archive, a replication role, and defaults that would
 // mislead the agent's own session.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -85,6 +88,7 @@ test("a restart keeps unlogged tables, and the archive restores every commit aft
   await cluster.sh(three, `${AS_POSTGRES}/pg_basebackup -h 192.0.2.1 -U replicator -D /srv/backup -c fast -N`);
   const retains = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'systole__archive'";
   for (const node of [two, three]) await eventually(async () => (await admin(node, retains)) === "1", "the slot");
+  // While this file exists, the archive command fails, and WAL piles up.
   writeFileSync(join(archive, "down"), "");
   for (const id of [2, 3]) {
     await sql(`INSERT INTO patients VALUES (${id})`);

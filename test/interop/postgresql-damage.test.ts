@@ -1,4 +1,7 @@
 // Damages the data directory of a running PostgreSQL standby.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,10 +25,14 @@ const CUT_FROM_N1 = `nft 'add table ip cut; add chain ip cut in { type filter ho
 const SHOP = "it's a|shop";
 const SCHEMA = `CREATE TABLE lost (id int); CREATE TABLE locked (id int PRIMARY KEY); CREATE UNLOGGED TABLE cache (id serial PRIMARY KEY);
 CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY HASH (id); CREATE TABLE emptied AS SELECT 1 id; VACUUM FREEZE emptied;`;
+/** Ordinary work that creates, empties and removes files. */
 const CHURN = `CREATE TEMP TABLE scratch (id int PRIMARY KEY); CREATE TABLE churn AS SELECT 1 id; CREATE INDEX CONCURRENTLY ON churn (id);
 VACUUM churn; DELETE FROM churn; VACUUM churn; TRUNCATE churn; VACUUM FULL churn, pg_class; DROP TABLE churn;
 CREATE DATABASE passing STRATEGY file_copy; DROP DATABASE passing;`;
-/** Each in a database of its own. 1259 is pg_class, 2610 pg_index, and 2662 an index that a login needs. */
+/**
+ * Files that a login needs, with the command that damages each (`: >` empties it). Each is damaged in a database of its
+ * own. 1259 is pg_class, 2610 pg_index, and 2662 an index.
+ */
 const LOGIN_FILES = { PG_VERSION: "rm", "pg_filenode.map": ": >", 1259: ": >", 2610: ": >", 2662: "rm" };
 
 test("damaged data is a fault of its standby, and ordinary work is none", { skip }, async (t) => {
@@ -86,6 +93,7 @@ test("a failover promotes the intact standby, with the commits that only a damag
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, intact, 3);
 
+  // 226 rows fill exactly one page.
   await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 226) id");
   const path = await eventually(() => sql(damaged, "SELECT pg_relation_filepath('lost')"), "the table on n2");
   await sql(primary, "CHECKPOINT");

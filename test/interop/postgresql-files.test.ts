@@ -18,6 +18,11 @@ import { requires } from "../lab/requires.ts";
 const skip = requires("root");
 const NOBODY = { uid: 65_534, gid: 65_534, encoding: "utf8" } as const;
 
+/**
+ * An instance of the agent on a real directory. `database` is the id of the primary's database; the node's own is "7".
+ * `fill(directory, text, files)` writes the text into each file, so its content tells whether a file came from the
+ * "node" or from the "primary".
+ */
 function onDisk(t: TestContext, database = "7") {
   const root = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
   t.after(() => rmSync(root, { recursive: true }));
@@ -50,6 +55,7 @@ test("a rewind keeps the node's files, and sets aside those that it does not car
   sh("chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
 
   await beginRewind(ctx, "node2");
+  // As pg_rewind would.
   fill("data", "primary", `${local} ${others} ${database}`);
   sh("ln -s $PWD/data/later data/pg_tblspc/2; chmod 750 data");
   await ctx.daemon.stop();

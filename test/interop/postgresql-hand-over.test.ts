@@ -17,14 +17,14 @@ test("an administrator takes PostgreSQL over", { skip }, async (t) => {
   await assertHealthy((script) => cluster.attempt(one, script));
   const primary = await promotedOn(cluster, one, 3);
 
-  const after = async (script: string, code: "lifetime-ended" | "failover-at-risk") => {
+  const runUntilEvent = async (script: string, code: "lifetime-ended" | "failover-at-risk") => {
     const since = cluster.watch.events.length;
     await cluster.sh(primary, script);
     await cluster.event(code, since, { code });
   };
 
   await t.test("a maintenance in which nothing has changed ends", async () => {
-    await after("systole maintenance on --lifetime 3s", "lifetime-ended");
+    await runUntilEvent("systole maintenance on --lifetime 3s", "lifetime-ended");
     await assertHealthy((script) => cluster.attempt(one, script));
   });
 
@@ -34,7 +34,7 @@ test("an administrator takes PostgreSQL over", { skip }, async (t) => {
     const before = await score();
 
     const stop = "runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D /var/lib/postgresql/15/main";
-    await after(`${stop}; systole maintenance on --lifetime 1s`, "failover-at-risk");
+    await runUntilEvent(`${stop}; systole maintenance on --lifetime 1s`, "failover-at-risk");
     assert.equal(await score(), before);
   });
 

@@ -1,4 +1,7 @@
 // Tests common PostgreSQL setups: a tablespace, WAL on another disk, and a manual start during maintenance.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
 // Tests the lock files that a killed PostgreSQL leaves: a reused pid prevents no start, and a live server does.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +16,10 @@ const DATA_LOCK = `${DATA}/postmaster.pid`;
 const SOCKET_LOCK = "/run/postgresql/.s.PGSQL.5432.lock";
 const AS_POSTGRES = "setpriv --reuid postgres --regid postgres --init-groups";
 const SINGLE_USER = `/usr/lib/postgresql/15/bin/postgres --single -D ${DATA} -c config_file=/etc/postgresql/15/main/postgresql.conf postgres`;
-/** Like the node's file helper, it has changed its user without an exec, which hides its working directory. */
+/**
+ * A process of the user postgres whose working directory cannot be read in /proc: like the node's file helper, it has
+ * changed its user without an exec.
+ */
 const HIDDEN = `${process.execPath} -e 'process.setgid("postgres"); process.setuid("postgres"); setTimeout(() => {}, 6e5)'`;
 
 test("a lock file prevents a start only while a server uses the data", { skip }, async (t) => {
@@ -40,6 +46,7 @@ test("a lock file prevents a start only while a server uses the data", { skip },
   const thread = await sh(`ls /proc/${hidden}/task | grep -vx ${hidden} | head -1`);
   await startsDespite(thread, DATA_LOCK, SOCKET_LOCK);
   await startsDespite(thread, SOCKET_LOCK);
+  // A negative pid denotes a server in single-user mode.
   await startsDespite(`-${thread}`, DATA_LOCK);
 
   // Such as an administrator's shell. It is no stray server, so it gets no signal.

@@ -1,5 +1,8 @@
 // Runs the procedures of docs/operate/replication.md, docs/operate/switchover.md and
 // docs/reference/agents/postgresql.md on one cluster with a client at work. Each begins with the primary on n1.
+//
+// A client keeps writing consecutive numbers. `site.whole()` waits until both replicas can take over, and resolves with
+// the primary's node. `site.newlyLost()` lists the acknowledged numbers that a server lacks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,8 @@
 // Runs the recipe of docs/reference/agents/postgresql.md unchanged, then the recovery procedures for a broken standby
 // and for lost data.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -43,7 +46,7 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
   await cluster.sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
   await eventually(() => sql("SELECT 1"), "the database after the restart");
 
-  // It is refused until the former primary confirms commits.
+  // The standby command is refused until the former primary confirms commits.
   await eventually(async () => (await cluster.attempt(one, "systole standby n3 --wait")).code === 0, "n3 in standby");
   await cluster.sh(
     three,

@@ -28,6 +28,7 @@ test("a table's file that is lost while the standby is down, and recreated by re
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, damaged, 3);
 
+  // 2260 rows fill exactly ten pages.
   await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 2260) id; CREATE TABLE queue AS TABLE lost");
   await sql(primary, "CHECKPOINT");
   await sql(primary, "DELETE FROM queue");
@@ -55,7 +56,7 @@ test("a table's file that is lost while the standby is down, and recreated by re
   }, "a scan finds the loss");
   assert.deepEqual(differences, [`damaged n2 ${file}`]);
 
-  // Promoted for want of another copy, it stays degraded until the table is repaired.
+  // If the damaged standby is promoted for want of another copy, it stays degraded until the table is repaired.
   const isDegraded = async () => {
     const { resources } = JSON.parse(await cluster.sh(damaged, "systole status --json"));
     return JSON.stringify(resources).includes(file);

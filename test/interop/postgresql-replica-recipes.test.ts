@@ -1,5 +1,8 @@
 // Runs the recipes of docs/operate/replication.md for a read-only address and a nightly backup unchanged, and follows
 // both through a switchover, unfit replicas, their return and a failover.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

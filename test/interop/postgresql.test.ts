@@ -1,6 +1,9 @@
 // Tests three nodes with real PostgreSQL servers. One has a database, and the others clone it. When the primary's node
 // loses power, a standby with all data is promoted. The old primary returns, discards its unreplicated writes, and
 // becomes a standby.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -50,7 +53,10 @@ wal_log_hints = on\nshared_buffers = 16MB\nfsync = off\nwal_keep_size = 64MB\n`,
 const skip = requires("namespaces", { [BINARIES]: "postgresql" });
 const count = "SELECT count(*) FROM patients";
 
-/** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
+/**
+ * Starts three nodes; n1 is the primary, and all have 1,000 rows. `program` selects their build, whose path is returned
+ * as `first`. `own` has each node's parameters.
+ */
 async function replicating(t: TestContext, program: (cluster: Cluster) => string) {
   const cluster = await Cluster.create(t, { networks: true });
   const directory = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
@@ -221,6 +227,7 @@ test("a writer loses nothing when node processes crash, and only a crash loop ge
   assert.deepEqual([fenced(), primaries], [[], [primary]]);
   assert.ok(writes.acknowledged > 0 && Number(sql(primary, count)) >= 1_000 + writes.acknowledged);
 
+  // This third crash of n1 counts as a crash loop.
   await crash(one);
   await cluster.event("n1 is fenced", since, { code: "fenced", node: "n1" });
 });

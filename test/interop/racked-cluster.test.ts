@@ -34,7 +34,7 @@ class Rack {
   readonly #env: NodeJS.ProcessEnv;
   readonly #bmcPort: number;
   /** Powered-off nodes, each with a promise that resolves when its last process is dead. */
-  readonly #dark = new Map<string, Promise<void>>();
+  readonly #poweredOff = new Map<string, Promise<void>>();
 
   constructor(t: TestContext, cluster: Cluster, bmcPort: number) {
     this.#cluster = cluster;
@@ -42,7 +42,7 @@ class Rack {
     // Not in the test cluster's directory, which is removed before the simulators stop.
     this.#directory = mkdtempSync(join(tmpdir(), "systole-rack-"));
     this.#env = { ...process.env, LAB_DIR: this.#directory };
-    const timer = setInterval(() => this.#look(), POLL_INTERVAL_MS);
+    const timer = setInterval(() => this.#applyPower(), POLL_INTERVAL_MS);
     t.after(() => {
       clearInterval(timer);
       for (const { name } of cluster.nodes) this.run("bmc-sim", "stop", name);
@@ -64,25 +64,26 @@ class Rack {
   /** Restores power and all devices, and starts the node. */
   async repair(node: ClusterNode): Promise<void> {
     // A power cut still in progress would kill the restarted node.
-    this.#look();
-    await this.#dark.get(node.name);
+    this.#applyPower();
+    await this.#poweredOff.get(node.name);
     this.run("pdu-sim", "outlet", "rack", `${node.id}`, "on");
     // A hung device would stay hung.
     this.run("bmc-sim", "stop", node.name);
     this.startBmc(node);
     this.run("bmc-sim", "power", node.name, "on");
-    this.#dark.delete(node.name);
+    this.#poweredOff.delete(node.name);
     this.#cluster.start(node);
   }
 
-  #look(): void {
+  // Powers off each node whose outlet or BMC is off. Without its outlet, the BMC stops answering too.
+  #applyPower(): void {
     const read = (...path: readonly string[]) => readFileSync(join(this.#directory, ...path), "utf8");
     const outlets = read("pdu", "rack", "outlets").split("\n");
     for (const node of this.#cluster.nodes) {
       const isFed = outlets.some((line) => line.startsWith(`${node.id} `) && line.endsWith(" on"));
-      if ((isFed && read("bmc", node.name, "power").trim() === "on") || this.#dark.has(node.name)) continue;
+      if ((isFed && read("bmc", node.name, "power").trim() === "on") || this.#poweredOff.has(node.name)) continue;
       if (!isFed) this.run("bmc-sim", "fault", node.name, "deaf");
-      this.#dark.set(node.name, this.#cluster.powerOff(node));
+      this.#poweredOff.set(node.name, this.#cluster.powerOff(node));
     }
   }
 }
@@ -143,7 +144,10 @@ test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, m
     );
   };
 
-  /** Each fault, and the expected end of the history entry. */
+  /**
+   * Each row has the failure of n3, the timeouts for its BMC, a function that causes the failure, the device that must
+   * fence n3, and the expected text of the history entry.
+   */
   const troubles: readonly (readonly [string, BmcBehaviour, () => void, string, RegExp])[] = [
     ["killed", "works", () => cluster.signal(three, "SIGKILL"), "bmc", /^[^.]*$/],
     [

@@ -19,7 +19,7 @@ test("a node reacts to events", { skip }, async (t) => {
   assert.ok(one && two && cluster.networks);
   const { networks } = cluster;
   const systole = (line: string) => cluster.sh(one, `systole ${line}`);
-  // The plain line has only the first findings.
+  // Use JSON, because the plain line has only the first problems.
   const status = async () => await systole("status --check --json || true");
   const restarts = async (resource: string, fault: () => Promise<unknown>) => {
     const since = cluster.watch.events.length;
@@ -38,6 +38,7 @@ test("a node reacts to events", { skip }, async (t) => {
       });
     await systole(`resource create app process --param program=${program} --monitor 1h --on n1,n2`);
 
+    // The fifth crash in a row makes a crash loop.
     for (let count = 0; count < 4; count += 1) await crash();
     assert.equal(await cluster.runs(one, "app"), "n1");
     await crash();

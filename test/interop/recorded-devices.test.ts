@@ -95,7 +95,9 @@ forEachRecording("redfish", async (text) => {
 
 /** The MasterSwitch table, which the driver does not read, serves as the oracle. 1 is on. */
 const ORACLE_OID = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.";
+/** The prefix of APC's rPDU tables. */
 const RPDU = "1.3.6.1.4.1.318.1.1.12.";
+/** The type of an integer in a recorded row. */
 const INTEGER = "2";
 const NO_SUCH_NAME = 2;
 

@@ -1,5 +1,8 @@
 // Runs the procedures of docs/reference/agents/redis.md on one cluster with a client at work. Each begins where the
 // last one ended.
+//
+// A client keeps writing consecutive numbers. `site.whole()` waits until both replicas can take over, and resolves with
+// the primary's node. `site.newlyLost()` lists the acknowledged numbers that a server lacks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +27,7 @@ const skip = requires("namespaces", "overlays", {
 
 const CLI = `${adminCommand(REDIS, "127.0.0.1")} -e`;
 const PAUSE_MS = 100;
-/** The client writes only positive numbers, and never gets this far. */
+/** A number that only the other database has: the client never counts this far. */
 const STRAY_NUMBER = "999999999";
 
 const OTHER_DATABASE = `cd ${REDIS.disk}; rm -r ./*

@@ -1,4 +1,5 @@
-// A real Redis that is replicated on remote nodes, by the bundled agent and by Debian's.
+// Tests a real Redis that is replicated on remote nodes, by the bundled agent and by Debian's. Debian's agent writes a
+// cluster property, for which it needs a grant there (docs/topics/remote-grants.md).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -69,6 +69,8 @@ test("a start loads the newest data", { skip }, async (t) => {
     await resource.does("start");
 
     const cli = (input: string) => spawnSync("redis-cli", ["-p", port], { input, encoding: "utf8" }).stdout.trim();
+    // Stops the server and starts `successor`. Resolves with the value of the key, followed by the names of the files
+    // that the agent has set aside.
     const outcome = async (successor = resource) => {
       await resource.does("stop");
       await successor.does("start");

@@ -1,4 +1,7 @@
 // Tests Redis during a rolling upgrade from the previous release.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -46,7 +49,9 @@ test("running servers are adopted, and fail over between the releases in both di
     await promotedOn(cluster, node, 3);
     assert.equal(processId(), before);
   };
-  /** The lost node comes back with `program`. */
+  /**
+   * Cuts the primary's power, and expects one of `successors` to be promoted. The lost node comes back with `program`.
+   */
   const failOver = async (primary: ClusterNode, successors: [ClusterNode, ...ClusterNode[]], program?: string) => {
     await cluster.powerOff(primary);
     const successor = await promotedOn(cluster, successors[0], 2, (on) => on !== primary.name);

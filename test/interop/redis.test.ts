@@ -16,10 +16,14 @@ const skip = requires("namespaces", "overlays", {
   openssl: "openssl",
 });
 
+/** `replace("5", ...)` gives it a longer timeout. */
 const CLI = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
 const VIRTUAL_IP = "-h 192.0.2.10";
 
-/** `cli`: the client with its options. */
+/**
+ * Helpers for the cluster's Redis. `cli` is the client with its options. `answers` polls until a command gives the
+ * wanted output, and `crash` kills a node's server.
+ */
 function redisIn(cluster: Cluster, cli = CLI) {
   const state = async () => (await cluster.attempt(cluster.node("n1"), "systole status")).out;
   const answers = (host: string, command: string, wanted: RegExp) =>
@@ -30,7 +34,10 @@ function redisIn(cluster: Cluster, cli = CLI) {
         state,
       },
     );
-  /** Resolves with the primary, once all these nodes could take over. */
+  /**
+   * Resolves with the primary, once all these nodes could take over. The primary has the promotion score 1000, and a
+   * replica in sync at least 100.
+   */
   const settled = async (nodes: readonly ClusterNode[] = cluster.nodes): Promise<ClusterNode> => {
     const [witness = cluster.node("n1")] = nodes;
     const name = await cluster.until("a primary, and replicas in sync", () => {
@@ -89,7 +96,8 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   cluster.networks?.cable(third.id, "service", true);
   assert.equal(await settled(), fourth);
 
-  // The write follows the last marker, and no replica gets it.
+  // This write comes after the position that the agent has last stored in the data (its marker), and no replica gets
+  // it.
   const block = (verb: string) =>
     others(fourth)
       .map(({ id }) => `ip route ${verb} blackhole 192.0.2.${id}`)

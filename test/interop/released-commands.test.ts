@@ -1,4 +1,6 @@
 // Runs the commands of each released build against a current node, and vice versa.
+//
+// Releases are named by their commits (test/releases.ts). ebed24a is the first, and 5ee2072 the second.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

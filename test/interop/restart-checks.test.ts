@@ -1,4 +1,5 @@
-// Typos in the configuration of a running PostgreSQL and nginx.
+// Tests that a typo in the configuration of a running PostgreSQL or nginx is reported before a restart fails because of
+// it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

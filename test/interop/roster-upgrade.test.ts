@@ -1,4 +1,5 @@
-// Tests node list and key changes on the way from 5ee2072, which stored no roster, and beside the previous release.
+// Tests changes of the members and the key after an upgrade from release 5ee2072, which stored no roster (the
+// replicated list of nodes), and in a cluster with a node of the previous release.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

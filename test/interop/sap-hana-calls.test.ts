@@ -105,6 +105,7 @@ async function silentNode(cluster: Cluster): Promise<void> {
   assert.ok(victim && other);
   const operator = shellOf(cluster, other.name);
   assert.equal(await operator(`crmadmin -q -S ${victim.name}`), "S_NOT_DC\n");
+  // The exit code 107 means "unsafe", and 124 "timeout".
   assert.equal(await operator(`crm_node --force -R ${victim.name}`), "exit 107");
   await cluster.freeze(victim);
   assert.equal(await operator(`crmadmin -t 500ms -S ${victim.name}`), "exit 124");

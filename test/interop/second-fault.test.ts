@@ -1,5 +1,8 @@
 // Failovers at awkward moments: right after a promotion, before a monitor of the recipe's interval has run anywhere;
 // and after a slow fence.
+//
+// `promotedOn(cluster, witness, count)` waits until the node `witness` reports a primary and `count` ready instances.
+// It resolves with the primary's node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

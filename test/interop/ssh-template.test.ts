@@ -86,7 +86,7 @@ inNamespaces("the template for PDUs over SSH", { skip }, () => {
   const { outlets, answer } = createMock();
   let sshd: Awaited<ReturnType<typeof startSshd>>;
 
-  /** Those of all processes, while a session is open. */
+  /** The command lines of all processes, taken while a session is open. */
   const commandLines: string[] = [];
   const shell = createServer((socket) => {
     for (const pid of readdirSync("/proc")) commandLines.push((/^\d/.test(pid) && procText(`${pid}/cmdline`)) || "");

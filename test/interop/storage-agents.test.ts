@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { FenceAgents } from "../../runtime/plugin-host/classes/fence-agents.ts";
 
 const DIRECTORY = "/usr/sbin";
+/** Whether each agent cuts a node off from its storage, instead of switching its power. */
 const AGENTS = { fence_scsi: true, fence_mpath: true, fence_brocade: true, fence_sanbox2: true, fence_ipmilan: false };
 
 const agents = new FenceAgents([DIRECTORY], "n1");

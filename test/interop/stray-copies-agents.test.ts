@@ -60,6 +60,7 @@ test("the bundled agents find a server that was started by hand, and leave it al
       const found = problems.filter(({ code }) => code === "stray-copy").map(({ resource }) => resource);
       return assert.deepEqual(found, expected) ?? true;
     }, `the copies are: ${expected}`);
+  // The lines of the CIB, without its version and the results of the preflight checks.
   const written = async () => {
     const cib = await cluster.sh(node, "systole cib query");
     return cib.split("\n").filter((line) => !/<cib |systole-preflight|_attributes\b/.test(line));

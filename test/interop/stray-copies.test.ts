@@ -1,5 +1,8 @@
 // Starts services by hand on a standby, under a real systemd: units of both kinds, an ext4 disk and a script's service.
 // The cluster reports them, and disturbs nothing. `doctor` also names the disk in fstab. All steps share one cluster.
+//
+// A stray copy is a service that runs where the cluster has not started it. `shows` runs a check until the reported
+// copies are the expected ones, each as "LEVEL RESOURCE NODE"; level 2 is critical. "A script" is the OCF agent `flag`.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -149,6 +152,7 @@ test("stray copies on a standby", { skip }, async (t) => {
   });
 
   await t.test("doctor names the lines of fstab that would mount the disk", async () => {
+    // For each line, whether `doctor` must name it.
     const lines = {
       [`UUID=${UUID} /mnt ext4 defaults 0 2`]: true,
       'LABEL="my\\040site" /mnt ext4 nofail': true,

@@ -12,7 +12,7 @@ import { requires } from "../lab/requires.ts";
 
 const skip = requires(...SYSTEMD, "overlays", { nginx: "nginx-light", haproxy: "haproxy", memcached: "memcached" });
 
-/** Each has the parameters of other services, beside which the unit must keep running. */
+/** Each of `others` is a parameter that makes the resource another service. Its stop must leave the unit running. */
 const SERVICES = [
   { unit: "nginx", agent: "nginx", port: 80, others: ["configuration=/etc/other.conf", "url=http://127.0.0.1:81/"] },
   { unit: "haproxy", agent: "haproxy", port: 82, others: ["configuration=/etc/other.cfg"] },
@@ -60,6 +60,7 @@ test("a copy is stopped together with its unit, and other servers are left alone
     const bystander = listeners(81);
 
     for (const parameter of others) assert.equal(exitCodeOf("stop", "--params", parameter), 0, parameter);
+    // The monitor fails, because the agent has not started this server.
     assert.deepEqual([property("ActiveState"), exitCodeOf("monitor")], ["active", 1], unit);
 
     assert.deepEqual([exitCodeOf("stop"), listeners(port)], [0, ""], unit);

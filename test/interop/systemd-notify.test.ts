@@ -86,7 +86,8 @@ test("systemd restarts a hung node, and its services keep running", { skip }, as
   const show = (property: string) =>
     cluster.machine(one).run("systemctl", "show", "--value", `--property=${property}`, "systole");
   assert.equal(show("NRestarts"), "0", "a shorter limit than the node needs does not count");
-  // The others replace a silent node within 9 + 0.8 s: WatchdogSec is longer than that, whatever the unit says.
+  // The other nodes replace a silent node within 9 + 0.8 s. The node sets a longer watchdog timeout, whatever the unit
+  // says.
   assert.equal(show("WatchdogUSec"), "19.600000s");
 
   cluster.machine(one).run("kill", "-STOP", show("MainPID"));

@@ -1,6 +1,11 @@
 // Tests which processes belong to a service, with real processes: each way to launch a worker, beside each neighbour on
 // the standby, through a crash of the node during the start, a restart of the node, a stop and a move. After a stop
 // nothing of ours is left, no bystander gets a signal, and no node is fenced. All cases share one cluster.
+//
+// ownership/cases.ts has the launches and the neighbours. A neighbour is a similar process that the cluster has not
+// started; a bystander is a neighbour that must survive. A worker belongs to a daemon (an agent of `defineDaemon`) or
+// to a script (an OCF agent). No start finishes until `openGate`, except that of the script "finished". The modes are
+// `groups` (control groups), `pam` (the same, with logind) and `fallback` (no control groups).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +35,10 @@ function addDaemons(site: Site, mode: Mode, neighbours = NEIGHBOURS) {
 type Daemons = ReturnType<typeof addDaemons>;
 type NeighbourCase = Pick<Daemons[number], "id" | "port" | "neighbour">;
 
-/** The ids of the scripts that the crash interrupts. */
+/**
+ * Adds the scripts whose start the crash interrupts, and returns their ids. The first process of a script either
+ * "lives" on after the crash, or "ends" with the node.
+ */
 function addScripts(site: Site, mode: Mode): string[] {
   const ending = launchesOf(mode);
   // A node runs at most 32 operations at once.
@@ -44,7 +52,7 @@ function addScripts(site: Site, mode: Mode): string[] {
   return [...lasting.map(add("lives")), ...ending.map(add("ends"))];
 }
 
-/** Resolves with the bystanders. */
+/** Starts the neighbour of each case on that node. Resolves with the bystanders among them. */
 async function startNeighbours(site: Site, node: ClusterNode, cases: readonly NeighbourCase[]) {
   const before = site.workers(node).map(({ pid }) => pid);
   const started = () => site.workers(node).filter(({ pid }) => !before.includes(pid));
@@ -102,7 +110,10 @@ function lookalikes(daemons: Daemons, scripts: readonly string[]): NeighbourCase
   ];
 }
 
-/** Resolves with the bystanders, which appear during the starts. */
+/**
+ * Kills the node's process while the starts wait at the gate. Resolves with the bystanders, which appear during the
+ * starts.
+ */
 async function crashDuringStart(site: Site, node: ClusterNode, daemons: Daemons, scripts: readonly string[]) {
   const { cluster } = site;
   const starting = [...daemons.map(({ id }) => id), "finished"];
@@ -181,7 +192,8 @@ for (const mode of ["groups", "pam", "fallback"] as const) {
 
     await site.place({});
     await settled(site, ids, undefined);
-    // A copy that was started by hand is stopped only if it is proven.
+    // A copy that was started by hand is stopped only if the agent can prove that it is the service. Only "exec-copy"
+    // must be.
     const unproven = daemons.filter(({ id, neighbour }) => neighbour.name === "copy" && id !== "exec-copy");
     const left = site.workers(standby).filter(({ name }) => !unproven.some(({ id }) => id === name));
     assert.deepEqual(left, bystanders, "the stop leaves exactly the bystanders");

@@ -49,9 +49,13 @@ async function begin(t: TestContext) {
     data,
     systemctl,
     disk: agent("disk", "filesystem", { device: share, directory: data, type: "none", options: "bind,_netdev" }),
-    /** Its last write comes late, and names the units that are still active then. */
+    /**
+     * The text of a unit. A second into its stop, it writes the units that are still active to a file with its name in
+     * `data`. The file appears in `share` only if the mount was still there.
+     */
     service: (orders = "") =>
       `[Unit]\n${orders}\n[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 1; systemctl list-units --state=active --plain >${data}/%N'\n`,
+    // Boots the machine with these units, and runs `members` as a group. Waits until the resource `last` runs.
     async start(units: Readonly<Record<string, string>>, members: string, last: string, setUp = ""): Promise<void> {
       for (const [name, text] of Object.entries({ ...TARGETS, ...units })) cluster.machine(node).unit(name, text);
       cluster.start(node);

@@ -1,5 +1,8 @@
-// Tests what the cluster asks a real systemd about a unit, with the class `systemd` and with the agent `systemd-unit`: its
-// parts, its triggers, its restarts and its timeouts.
+// Tests what the cluster asks a real systemd about a unit, with the class `systemd` and with the agent `systemd-unit`:
+// its parts, its triggers, its restarts and its timeouts.
+//
+// A part is a unit with `PartOf=`. A wrapper is a unit that only starts its parts. A trigger is a socket or timer that
+// starts a unit.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -17,7 +20,7 @@ const ONESHOT = "[Service]\nType=oneshot\nExecStart=/bin/true\n";
 const WRAPPER = `${ONESHOT}RemainAfterExit=yes\n`;
 const PART = "[Unit]\nPartOf=mail.service\n";
 
-/** It greets each client, once the gate exists. */
+/** A server on port 7000 that greets each client. It listens only once /run/gate exists. */
 const SERVER = `#!/usr/bin/perl
 use Socket;
 sleep 1 until -e "/run/gate";

@@ -15,7 +15,7 @@ const skip = requires(...SYSTEMD);
 const operations = (id: string, stop = "60s") =>
   `<operations><op id="${id}-monitor" name="monitor" interval="5s" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="180s"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
 
-/** A resource that is tried once on each node. */
+/** Meta attributes with which a resource is tried once on each node. */
 const once = (id: string) =>
   `<meta_attributes id="${id}-m">${pairs(`${id}-m`, { "migration-threshold": "1" })}</meta_attributes>`;
 
@@ -61,6 +61,7 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
   );
   const [one, two] = cluster.nodes;
   assert.ok(one && two);
+  // "RESTARTS STATE", where RESTARTS counts those by systemd.
   const stateOn = (node: ClusterNode, name: string) =>
     cluster
       .machine(node)
@@ -106,8 +107,8 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
 const CAUSE = /has failed \(exit-code\).*exit code 3/;
 
 /**
- * Units that systemd refuses or cannot keep running, with the expected messages: from the class for c-NAME, from the
- * agent for a-NAME.
+ * Units that systemd refuses or cannot keep running. Each row has a name, the unit file (empty: masked; undefined:
+ * absent), and the expected messages from the class (resource c-NAME) and from the agent (resource a-NAME).
  */
 const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
@@ -143,7 +144,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
     { nodes: 2 },
   );
-  // Its slow stop runs concurrently with the rest of the test.
+  // The unit `deaf` ignores SIGTERM. Its slow stop runs concurrently with the rest of the test.
   const deaf = cluster.node("n2");
   await cluster.event("deaf runs", 0, ({ code, resource }) => code === "start-done" && resource === "deaf");
   cluster.machine(deaf).unit("deaf.service", "");
@@ -167,7 +168,7 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   const children = () =>
     cluster.nodes.map((node) => cluster.machine(node).run("sh", "-c", "pgrep -xf 'sleep 4711'; true")).join("");
   await eventually(() => children() !== "", "the unit has a child");
-  // Not by its event: a move of the unit has the same.
+  // Wait by the command, not by the event: a move of the unit causes the same event.
   const parentStop = await cluster.systole(witness, "resource", "stop", "parent", "--wait");
   assert.equal(parentStop.code, 0, parentStop.err);
   assert.equal(children(), "", "no process outlives its unit");

@@ -17,8 +17,8 @@ const WORK = "/run/work";
 const SETTINGS = `/etc/default/${NAME}`;
 
 /**
- * Pacemaker can reboot a machine through sysrq, which must not reach the host. Indexing manual pages would take most of
- * the time.
+ * Sets up the machine. It hides sysrq, through which Pacemaker could reboot the host. It turns off the indexing of
+ * manual pages, which would take most of the time.
  */
 const MACHINE = `ip link set lo up
 mount -t tmpfs -o mode=755 run /run; mount -t tmpfs shm /dev/shm; mkdir ${WORK}
@@ -71,7 +71,10 @@ function reached(command = "cibadmin --query"): string {
   return stdout.includes('uname="solo"') ? "systole" : "pacemaker";
 }
 
-/** Looks for a tool while `work` runs, as Pacemaker's agents may. The pause is shorter than the start of a program. */
+/**
+ * Asserts that crm_attribute exists at every moment of `work`, because Pacemaker's agents may call it. The pause
+ * between two looks is shorter than the start of a program.
+ */
 function withoutGap(work: () => void): void {
   const loop = `until [ -e stop ]; do [ -x /usr/sbin/crm_attribute ] || echo gap; read -t 0.0005 <>pause; done`;
   sh(`cd ${WORK}; rm -f stop; [ -p pause ] || mkfifo pause; setsid -f bash -c '${loop}' >gaps 2>&1`);
@@ -99,6 +102,7 @@ function installsBesidePacemaker(file: string): void {
   assert.match(sh("pcs cluster corosync"), /cluster_name: old/);
 }
 
+/** A caller at a terminal must say which manager it means, or gets exit code 78 (invalid configuration). */
 function choosesWhileBothRun(): void {
   assert.equal(reached(), "pacemaker", "an unattended caller");
   assert.equal(reached(onTerminal("cibadmin --query")), "exit code 78");

@@ -138,6 +138,7 @@ test("the playbook builds the tutorial's cluster, and its second run changes not
     ansible_remote_tmp: join(machines.directory, "ansible"),
   };
   const flags = `-i ${writeInventory(machines)} -c local --skip-tags packages -e '${JSON.stringify(variables)}'`;
+  // Runs the playbook, and resolves with the number of changed tasks on each host.
   const play = async () => {
     const output = await machines.sh(
       "client",

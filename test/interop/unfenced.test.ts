@@ -20,8 +20,8 @@ const CONFIGURATION = `<configuration><crm_config><cluster_property_set id="opti
 </group></resources><constraints><rsc_location id="home" rsc="site" node="n1" score="50"/></constraints></configuration>`;
 
 /**
- * Waits until the neighbour's cache names the node for both addresses, and then reaches them. It sends nothing before,
- * so only an announcement gets it there.
+ * Waits until the neighbour's cache names the node for both addresses, and then pings them. The neighbour sends nothing
+ * before, so only an announcement can have updated its cache.
  */
 async function expectServedBy(cluster: Cluster, node: ClusterNode): Promise<void> {
   const hardware = /link\/ether (\S+)/.exec(await cluster.sh(node, "ip link show eth0"))?.[1] ?? assert.fail("no eth0");
@@ -46,6 +46,7 @@ async function cutPower(cluster: Cluster, node: ClusterNode): Promise<void> {
   await cluster.sh(node, `ip address flush to ${ADDRESSES[0]}/32; ip address flush to ${ADDRESSES[1]}/128`);
 }
 
+/** Plugs or unplugs both cluster links of n2. */
 function connect(cluster: Cluster, isConnected: boolean): void {
   for (const link of [0, 1]) cluster.networks?.cable(2, link, isConnected);
 }

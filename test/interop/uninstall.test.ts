@@ -9,11 +9,12 @@ import { joinToken, PATIENT, Walkthrough } from "../lab/walkthrough.ts";
 const skip = requires(...SITE);
 
 const NODES = ["n1", "n2", "n3"];
+/** Lists the files of Systole that are left on a machine. */
 const LEFT = "ls -d /etc/systole* /var/lib/systole* /run/systemd/system/*.d/*systole* 2>/dev/null || true";
 
 const address = (node: string) => `--address 198.51.100.${node.slice(1)}`;
 
-/** Resolves with the token. */
+/** Creates a cluster of these nodes. Resolves with its join token. */
 async function setUp(site: Site, [first = "", ...others]: readonly string[]): Promise<string | undefined> {
   const token = joinToken(await site.sh(first, `systole cluster init shop ${PATIENT} ${address(first)}`));
   for (const node of others) await site.sh(node, `systole cluster join ${token} ${address(node)}`);

@@ -38,7 +38,7 @@ virsh capabilities > /dev/null`;
   await Promise.all(cluster.nodes.map((node) => cluster.sh(node, prepare)));
 }
 
-/** The answer is the node's name and the guest's counter. */
+/** A script that asks the guest on that node for its counter. It prints the node's name and the counter. */
 function ask({ id, name }: ClusterNode): string {
   const request = `exec 3<>/dev/tcp/192.0.2.${id}/${GUEST_PORT}; printf x >&3; head -c 2 <&3`;
   return `count=$(timeout 2 bash -c '${request}' | od -An -tu2 | grep '[0-9]'); echo ${name} $count`;
@@ -137,6 +137,7 @@ test("the recipe of virtual-machine", { skip }, async (t) => {
   await prepareHosts(cluster);
   const vm = new RecipeService(cluster, "guest");
   await followHealthyRecipe(cluster, "docs/reference/agents/virtual-machine.md");
+  // From here on, only an event can trigger a recovery.
   await vm.monitorEvery("1h");
   const client = vm.client(t, ...cluster.nodes.map((node) => () => ask(node)));
   await eventually(() => client.acknowledged.length > 0, "the guest has booted");

@@ -80,7 +80,10 @@ function resources(directory: string, disk: string, revision: string): string {
 const CONSTRAINTS = `<rsc_location id="site-on-n1" rsc="site" node="n1" score="50"/><rsc_location id="uplink-on-n1" rsc="uplink" node="n1" score="50"/>
 <rsc_location id="site-connected" rsc="site"><rule id="site-rule" score="-INFINITY" boolean-op="or"><expression id="site-e1" attribute="pingd" operation="not_defined"/><expression id="site-e2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
 
-/** Sets up the external network: an address on the first link's switch, and a web server for http-check. */
+/**
+ * Sets up the external network: an address on the first link's switch, and a web server for http-check. Returns the
+ * arguments with which `ip` runs a command there.
+ */
 function outside(t: TestContext, cluster: Cluster): readonly string[] {
   const enter = cluster.enter("client").slice(1);
   run("ip", ...enter, "ip", "address", "add", `${OUTSIDE}/24`, "dev", "br0");
@@ -142,6 +145,7 @@ test("a web site moves with its disk and address when its node loses the network
   await read("once the address is back");
   await cluster.runs(two, "balancer", (on) => on === "n1");
 
+  // Unplug n1 from the first link, which leads outside.
   cluster.networks?.cable(1, 0, false);
   const second = await cluster.runs(two, "balancer", (on) => on !== "n1");
   await cluster.runs(two, "uplink", (on) => on !== "n1");

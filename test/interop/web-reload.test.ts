@@ -11,7 +11,10 @@ import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
-/** HAProxy expands it, and the agent does not: such a port shows only after the signal. */
+/**
+ * Port 8081, in a form that HAProxy expands and the agent does not. A conflict on it shows only after the reload
+ * signal.
+ */
 const HIDDEN_PORT = '"$OTHER_PORT"';
 
 const CONFIGURATIONS = {

@@ -56,7 +56,8 @@ describe("web servers under their agents", { skip }, () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  // It comes first: after a launch, the children of this process carry the mark of a node.
+  // This test must come first. Once an agent has launched a daemon, all children of this process inherit the mark by
+  // which a node recognises its processes.
   test("an HAProxy with further files is replaced only by a resource that has them too", async (t) => {
     const [port, sitePort] = [await freePort(), await freePort()];
     const [configuration, fragments] = [join(directory, "main.cfg"), join(directory, "conf.d")];

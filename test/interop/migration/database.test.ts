@@ -27,6 +27,8 @@ test("a database with watchdog fencing is migrated under a client, and then fail
 
   const servers = () => site.everywhere("redis-cli info | grep -E '^(run_id|role):'");
   const before = await servers();
+  // Migrates, and asserts that no request has failed, no server has restarted, and each node runs exactly these
+  // `daemons`.
   const handOver = async (words: string, daemons: string) => {
     await site.everywhere(`systole migrate ${words} --yes --no-ssh`);
 

@@ -1,4 +1,6 @@
 // A node of a pair dies for good in the middle of a handover with real Pacemaker, and the other goes on without it.
+//
+// `interrupt` runs a command, and kills it as soon as it prints a matching line.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-// Migrates the pair of most guides, without fencing, from real Pacemaker. Its daemons have no units.
+// Migrates two nodes without fencing, as most guides set them up, from real Pacemaker. Its daemons have no systemd
+// units.
+//
+// `interrupt` runs a command, and kills it as soon as it prints a matching line.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

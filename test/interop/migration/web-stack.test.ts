@@ -1,5 +1,7 @@
 // Migrates a fenced web stack with a secret and a ticket from real Pacemaker, back, and again, with one command over
 // ssh.
+//
+// `interrupt` runs a command, and kills it as soon as it prints a matching line.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Each bundled agent and each template passes `systole conform --real`. Only `npm run soak -- conform` checks all
-// rules.
+// Checks that each bundled agent and each template passes `systole conform --real`. By default only `QUICK_RULES` are
+// checked; `npm run soak -- conform` checks all rules.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -9,6 +9,7 @@ import { requires } from "../../lab/requires.ts";
 import { REAL_AGENTS, type RealAgent } from "./agents.ts";
 
 const IS_SOAK = process.env["SYSTOLE_ALL_RULES"] === "1";
+/** The rules that every agent must keep, if its service can start here. */
 const EVERY_SERVICE = ["stopped-at-first", "start-works", "start-again", "stop-again", "declares-what-it-uses"];
 const QUICK_RULES = [...EVERY_SERVICE, "ignores-warnings", "promote-works", "recovers-from-a-crash"];
 

@@ -51,6 +51,7 @@ test("dnsmasq spares an unrelated program on its UDP port, and replaces a copy",
   assert.deepEqual(codesOf("monitor", "start", "stop"), [STOPPED, FAILED, OK]);
   unrelated.close();
 
+  // A dnsmasq that was started by hand with the same configuration. The monitor reports it, and the stop ends it.
   const copy = spawn("dnsmasq", ["-d", "-z", "-C", configuration, "-a", "127.0.0.1", `--port=${port}`]);
   t.after(() => copy.kill("SIGKILL"));
   await once(copy.stderr, "data");
