@@ -1,4 +1,4 @@
-// The agent kit gives advice without reporting a violation.
+// Tests that the conformance kit advises an agent with `notify` to declare it in `cloneMeta`, and reports no violation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Behaviour of individual bundled agents beyond the rules of the kit.
+// Tests behaviour of the bundled agents that the rules of the conformance kit do not cover. Each test calls an agent in
+// a "world": a fake machine with scripted commands, files and URLs.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -23,6 +24,7 @@ import { mountWorld } from "./mount-fake.ts";
 const READY_URL = "http://127.0.0.1:8080/ready";
 
 test("filesystem names the processes that keep it busy before the timeout, and never unmounts lazily", async () => {
+  // Two processes use the mount: 100 ends on SIGTERM, and 200 never ends.
   const world = mountWorld({ 100: "SIGTERM", 200: "never" });
   const params = { device: "/dev/sdb1", directory: "/srv/data", options: "", killAfter: 5_000 };
   await filesystem.spec.start(world.context(params));
@@ -164,6 +166,7 @@ test("ping counts the reachable hosts, and removes its attribute", async () => {
 });
 
 test("script-check turns only after enough results in a row, and a timeout is a failure", async () => {
+  // The result of the next check: "+" succeeds, "-" fails, and "t" times out.
   let outcome = "+";
   const sh = () => {
     if (outcome === "t") throw commandTimeout("sh", 1_000);
@@ -207,7 +210,7 @@ for (const agent of [nginx, haproxy]) {
   });
 
   test(`${name} has reloaded when no old worker takes requests any more`, async () => {
-    // The workers 5 and 6 are the old ones; 50 is another program's process.
+    // The pids that listen at each poll. 5 and 6 are the old workers, 7 is the new one, and 50 is another program.
     const polls = ["5,6,50", "5,6,50", "5,7,50", "7,50"];
     const sockets = () => ({ stdout: `users:${(polls.shift() ?? "7,50").replaceAll(/\d+/g, '("x",pid=$&,fd=3)')}` });
     const world = createFakeWorld({
@@ -225,11 +228,13 @@ for (const agent of [nginx, haproxy]) {
 
 test("nginx runs in the foreground, also when its configuration already sets that", async () => {
   const refusal = { code: 1, stderr: 'nginx: [emerg] "daemon" directive is duplicate in /etc/x.conf:2' };
-  for (const [said, words] of [
+  for (const [isConfigured, words] of [
     [false, ["-c", "/etc/x.conf", "-g", "daemon off;"]],
     [true, ["-c", "/etc/x.conf"]],
   ] as const) {
-    const world = createFakeWorld({ commands: { nginx: (args) => (said && args.includes("-g") ? refusal : {}) } });
+    const world = createFakeWorld({
+      commands: { nginx: (args) => (isConfigured && args.includes("-g") ? refusal : {}) },
+    });
     await nginx.spec.start(world.context({ program: "nginx", configuration: "/etc/x.conf", finishWithin: 0 }));
     assert.deepEqual(world.daemon()?.args, words);
   }

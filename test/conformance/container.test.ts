@@ -1,4 +1,5 @@
-// The agent container: its kit, and behaviour that neither the kit nor the test with a real Podman covers.
+// Runs the agent container through the conformance kit, and tests behaviour that neither the kit nor the test with a
+// real Podman covers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,6 +20,7 @@ testResourceAgent(container, {
   world: () => new FakePodman(),
 });
 
+/** A fake Podman after the agent's start. `own` is the container that the agent has created. */
 async function started() {
   const podman = new FakePodman();
   const ctx = () => podman.world.context({ image: "localhost/shop:1", ...LISTS });

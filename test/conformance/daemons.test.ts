@@ -1,5 +1,5 @@
-// The agents of docs/plugins/daemon-agents.md through the kit. test/interop/real-service/ runs them with their
-// programs.
+// Runs the example agents of docs/plugins/daemon-agents.md through the conformance kit, with fake servers.
+// test/interop/real-service/ runs them with the real programs.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -13,6 +13,7 @@ import mosquitto from "../interop/real-service/daemons/mosquitto.ts";
 
 const files = { "/etc/mosquitto/mosquitto.conf": "", "/etc/dnsmasq.conf": "" };
 
+/** A fake server. The kit calls `busy` to make it refuse the login, or report too many connections. */
 function server(port: number, replies: Record<"healthy" | "login" | "connections", string>): TruthfulService {
   let reply = replies.healthy;
   const serve = (request: Uint8Array) => {

@@ -92,6 +92,7 @@ function ipmiContext(receive: (bytes: Uint8Array) => readonly Uint8Array[], chan
 }
 
 test("ipmi tries suite 3 after any refusal of suite 17, and names the suites when both are refused", async () => {
+  // Replace the status of each refused request to open a session by this one.
   for (const status of [0x01, 0x0a, 0x12]) {
     const refusing = (bmc: FakeBmc) =>
       ipmiContext((bytes) =>
@@ -116,6 +117,7 @@ test("ipmi opens a session with the privilege that ipmitool writes", async () =>
     };
     await ipmi.spec.power(ADDRESS, ipmiContext(receive, { privilege }));
   }
+  // The privilege levels of IPMI: 2 is user, 3 is operator, and 0 asks for the highest.
   assert.deepEqual(written, [2, 3, 0]);
 });
 

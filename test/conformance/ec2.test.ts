@@ -1,5 +1,5 @@
-// The `ec2` driver through its kit, and against the states in which an instance is not off. Like all that could reach
-// AWS, it runs without a network.
+// Runs the `ec2` fence driver through the conformance kit, and tests the states in which an instance is not off. Like
+// every test that could reach AWS, it runs in namespaces without a network.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,6 +14,7 @@ const [ID, OTHER_ID, THIRD_ID] = ["i-0123456789abcdef0", "i-0123456789abcdef1", 
 const PLACE = { region: "xx-test-1", endpoint: "https://127.0.0.1:8443" };
 const ROLE = { metadataEndpoint: "http://127.0.0.1:8080" };
 
+/** A driver and a mock of EC2. `instance` is the target, named "victim", and `other` is named "bystander". */
 function setUp(login: object = EC2_KEY, files = {}) {
   const mock = new FakeEc2(PLACE.region, { [OTHER_ID]: "bystander", [THIRD_ID]: "a <b> & c", [ID]: "victim" });
   const [other, , instance] = mock.instances;

@@ -99,6 +99,7 @@ test("it works with the real agent", async () => {
   assert.equal(code, 0, said);
   assert.equal(readFileSync(file, "utf8"), "40 false green none\n");
   assert.equal((await run("promote"))[0], 0);
+  // 8 is the OCF exit code for "promoted".
   assert.equal((await run("monitor"))[0], 8);
   writeFileSync(file, "broken");
   assert.match((await run("monitor"))[1], /failed: The lamp is broken\n/);

@@ -44,9 +44,9 @@ test("each cipher suite works, and only 17 and 3 are chosen automatically", asyn
     await switchOff(bmc, { cipherSuite: suite });
     assert.equal(await power(bmc, { cipherSuite: suite }), "off", `suite ${suite}`);
     assert.equal(bmc.isOpen, false);
-    const itself = new FakeBmc({ suites: [suite], isSilent: true });
-    if (["3", "17"].includes(suite)) assert.equal(await power(itself), "on");
-    else await assert.rejects(power(itself), /does not answer/);
+    const automatic = new FakeBmc({ suites: [suite], isSilent: true });
+    if (["3", "17"].includes(suite)) assert.equal(await power(automatic), "on");
+    else await assert.rejects(power(automatic), /does not answer/);
   }
 });
 
@@ -79,6 +79,7 @@ test("each problem has its own error message", async () => {
 });
 
 test("a request to a briefly busy BMC is retried", async () => {
+  // The completion codes for "busy" and "timeout". In `switched`, 0 is a command to power off.
   const bmc = new FakeBmc({ refusals: [0xc0, 0xc3] });
   await switchOff(bmc);
   assert.deepEqual([bmc.power, bmc.switched], ["off", [0]]);
@@ -106,6 +107,7 @@ test("the power is switched once, whichever response is lost, duplicated or late
 });
 
 test("a truncated response yields no power state", async () => {
+  // Cut off the response to command 0x01, Get Chassis Status, before its data.
   const short = new FakeBmc({
     alter: (message) => (message[5] === 0x01 ? Uint8Array.from([...message.subarray(0, 7), 0]) : message),
   });
@@ -116,6 +118,8 @@ test(`${MUTATIONS} garbled answers, half of them under a valid seal: no crash an
   const random = new Random("ipmi");
   const seen = { on: 0, unknown: 0, refused: 0 };
   for (let run = 0; run < MUTATIONS; run += 1) {
+    // Even runs corrupt replies inside the BMC, before it signs them, and odd runs corrupt them on the wire. The first
+    // `at` replies stay intact.
     const encrypted = run % 2 === 0;
     const at = random.integer(0, encrypted ? 1 : 5);
     let replies = 0;

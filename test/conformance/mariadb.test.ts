@@ -1,4 +1,5 @@
-// The agent mariadb: its kit, and behaviour that neither the kit nor the test with a real server covers.
+// Runs the agent mariadb through the conformance kit, and tests behaviour that neither the kit nor the test with a real
+// server covers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -90,8 +91,10 @@ test("the preflight needs each directory to which the server writes, except the 
   assert.equal(await missing("pid-file   /var/run/db/pid", "/var/run/db"), "ready");
 });
 
+/** Parameters that leave the data directory, the option file and the socket to the agent. */
 const OMITTED = { user: "mysql", program: "mariadbd", siteDefaults: true };
 
+/** A `mariadbd` that prints these options as those of its option files. */
 function printing(options: string): ScriptedRun {
   return () => ({ stdout: `mariadbd would have been started with the following arguments:\n${options} \n` });
 }
@@ -194,6 +197,7 @@ test("only the parameter changes the data directory, which is recorded as soon a
 test("I/O errors degrade a server and then fail it, also below external tables; other errors are harmless", async (t) => {
   let nowMs = 0;
   t.mock.method(Date, "now", () => nowMs);
+  // The results of two monitors, 10 s apart, while writes to `path` fail with this error.
   const findings = async (path: string, systemCode: string) => {
     const context = nodeWith(
       "/srv/db",

@@ -22,6 +22,7 @@ const USER = {
 const COMMUNITY = { community: "private" };
 const LOGIN = { username: USER.name, password: USER.password };
 
+/** What the network makes of a reply: the datagrams that reach the driver. */
 type Wire = (reply: Uint8Array) => readonly Uint8Array[];
 
 function contextWith(
@@ -84,6 +85,8 @@ test(`${MUTATIONS} garbled answers, half of them under a valid seal: no crash an
   const encrypting = new FakePdu({ alter: (bytes) => alter(bytes) }, USER);
   const open = new FakePdu();
   for (let run = 0; run < MUTATIONS; run += 1) {
+    // The first `at` replies stay intact. Even runs corrupt the later ones inside the PDU, before it signs them, and
+    // odd runs corrupt them on the wire.
     const at = random.integer(0, 3);
     let replies = 0;
     const corrupt = (bytes: Uint8Array): Uint8Array => {

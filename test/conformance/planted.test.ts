@@ -1,4 +1,5 @@
-// Plugins with one typical bug each. The kits must name the violated rule first, and the location in the author's file.
+// Runs the plugins in planted/, which have one typical bug each, through the conformance kits. Each file exports the
+// rule that it `breaks`. The kit must report only that rule, with a location in the plugin's file.
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -27,7 +28,7 @@ async function load<Plugin, Setup>(file: string): Promise<BuggyPlugin<Plugin, Se
   return await import(pathToFileURL(file).href);
 }
 
-/** Asserts that the rule is named first, and that the location is in the file. */
+/** Asserts that only this rule is violated, and that the location is in the file. */
 function expectFinding(report: ConformanceReport, breaks: string, file: string): void {
   const findings = findingsIn(report);
   assert.deepEqual(

@@ -1,5 +1,5 @@
-// Runs the plugins of the release through their kits. A plugin that has no such run in this directory fails the last
-// test.
+// Runs the bundled plugins through their conformance kits, each in a fake machine or network (its "world"). A plugin
+// that has no such run in this directory fails the last test.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";

@@ -42,6 +42,7 @@ test("a wrong password is sent once in each call after the first, and a correct 
     });
     const world = createFakeWorld({ urls: Object.fromEntries(urls) });
     const { params } = contextWith(bmc);
+    // Returns how many requests of one call have carried the password.
     const read = async (password: string): Promise<number> => {
       heard = 0;
       const reading = redfish.spec.power(ADDRESS, world.context({ ...params, password }));

@@ -1,4 +1,9 @@
-// Redis data that an administrator has promoted or chosen: what it does to an election, and which copies are kept.
+// Tests the Redis agent with data that an administrator has promoted or chosen: its effect on an election, and which
+// copies are "kept", that is, saved to a file before replication overwrites them.
+//
+// `one` and `two` are the nodes (redis-nodes.ts). After `replicating()`, `one` is the primary, and `two` is its
+// replica, in sync at offset 500. `isEligible()` runs a monitor, and tells whether the node may be promoted. A server
+// whose upstream is `NOBODY` follows no primary.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

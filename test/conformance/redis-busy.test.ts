@@ -1,4 +1,7 @@
 // The Redis agent with a server that is alive but does not serve it.
+//
+// `one` and `two` are the nodes (redis-nodes.ts). After `replicating()`, `one` is the primary, and `two` is its
+// replica, in sync at offset 500. `isEligible()` runs a monitor, and tells whether the node may be promoted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,11 +26,11 @@ for (const [refusal, isHeard, isEligible] of [
   ["BUSY", false, true],
 ] as const) {
   test(`a primary answers ${refusal} for a minute, its replica is ${isHeard ? "in contact" : "cut off"}: ${isEligible ? "failover" : "no failover"}`, async (t) => {
-    const pass = useClock(t);
+    const advanceSeconds = useClock(t);
     const { one, two, losePrimary } = await replicating();
     one.redis.refusal = refusal;
     for (let seconds = 10; seconds <= 60; seconds += 10) {
-      pass(10);
+      advanceSeconds(10);
       two.redis.silenceSeconds = isHeard ? 0 : seconds;
       for (const { context } of [one, two]) await spec.monitor(context());
     }
@@ -37,9 +40,10 @@ for (const [refusal, isHeard, isEligible] of [
 }
 
 test("a silent server is busy while it computes, but not for ever; one that does not compute is frozen", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   const { one } = await replicating();
   let ticks = 0;
+  // A context in which the server never answers, and its CPU time in /proc rises by this much at each reading.
   const silent = (ticksPerReading: number): Ctx => {
     const ctx = one.context();
     const readText = async () => {
@@ -51,11 +55,11 @@ test("a silent server is busy while it computes, but not for ever; one that does
   };
   assert.equal(await stateOf(silent(0)), "failed");
   assert.equal(await stateOf(silent(100)), "promoted");
-  pass(200);
+  advanceSeconds(200);
   await spec.monitor(one.context());
-  pass(200);
+  advanceSeconds(200);
   assert.equal(await stateOf(silent(100)), "promoted", "an answer restarts the count");
-  pass(400);
+  advanceSeconds(400);
   assert.equal(await stateOf(silent(100)), "failed");
 
   await spec.promotion?.demote(one.context());

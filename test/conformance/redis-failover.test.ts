@@ -1,4 +1,8 @@
-// Who follows a Redis primary that has lost its cable, or has crashed with writes that only its append-only file has.
+// Tests which node succeeds a Redis primary that has lost its network link, or has crashed with writes that only its
+// append-only file has.
+//
+// `one` and `two` are the nodes (redis-nodes.ts). After `replicating()`, `one` is the primary, and `two` is its
+// replica, in sync at offset 500. `isEligible()` runs a monitor, and tells whether the node may be promoted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +13,10 @@ type Nodes = Awaited<ReturnType<typeof replicating>>;
 
 const LINK_DOWN = { stdout: "192.0.2.0/24 dev eth0 linkdown" };
 
-/** node1 has written up to 900, and node2 has 500 of that. `changes`: what `ip` says of the route to node2. */
+/**
+ * Demotes node1 after it has written up to 900, while node2 has 500. `isLinkLost`: the cluster tells the agent that
+ * node1 is cut off. `changes`: what `ip` says of the route to node2.
+ */
 async function demote({ one, two, route, setPrimary }: Nodes, isLinkLost: boolean, changes: object): Promise<void> {
   Object.assign(route, changes);
   one.redis.offset = 900;
@@ -23,6 +30,7 @@ async function demote({ one, two, route, setPrimary }: Nodes, isLinkLost: boolea
 }
 
 test("a replica succeeds a primary without its last writes only if a lost carrier has cut the route to it", async () => {
+  // Returns whether the replica, and whether the former primary, may be promoted.
   const eligibleAfter = async (isLinkLost: boolean, route: object) => {
     const nodes = await replicating();
     await demote(nodes, isLinkLost, route);
@@ -51,6 +59,9 @@ test("a cut-off primary waits for its replicas only briefly, and once it is back
 
 test("a crashed primary counts what its file has gained since the marker, unless the file was rewritten", async (t) => {
   const advance = useClock(t);
+  // Returns whether the replica may be promoted after the primary has restarted with a file of `fileBytes`. At offset
+  // 600 the file had 2000 bytes, and the replica has 100 bytes more. Each timestamp takes 16 bytes of the file, and is
+  // not replicated.
   const eligibleAfter = async (fileBytes: number, { isRewritten = false, timestamps = 0, isReadable = true } = {}) => {
     const { one, two, replicate, setPrimary, manifest } = await replicating();
     one.world.files.set(PARAMS.configuration, "dir /var/lib/redis");

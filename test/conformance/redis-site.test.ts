@@ -1,4 +1,8 @@
-// The Redis agent and what surrounds its server: the site's files, its disk and its clients.
+// Tests the Redis agent with what surrounds its server: configuration files, the disk and clients. A "new resource" is
+// one with `siteDefaults`.
+//
+// `one` and `two` are the nodes (redis-nodes.ts). After `replicating()`, `one` is the primary, and `two` is its
+// replica, in sync at offset 500. `isEligible()` runs a monitor, and tells whether the node may be promoted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +12,7 @@ import { hungProbe } from "./system-calls-fake.ts";
 
 type Ctx = Parameters<typeof spec.monitor>[0];
 
+/** Parameters that leave the program and the configuration file to the agent. */
 const OPEN_PARAMS = { maxLag: 20_000, maxLagBytes: 1_000, addresses: [] };
 
 for (const [program, file] of [
@@ -96,19 +101,19 @@ test("a replica with a new port follows the primary on the old one, also while i
   assert.equal(two.redis.upstream, "192.0.2.1 6379");
 });
 
-/** Neither a probe of the disk nor the server answers. */
+/** A context in which neither a probe of the disk nor the server answers. */
 function onHungDisk(ctx: Ctx): Ctx {
   const never = () => new Promise<never>(() => undefined);
   return { ...ctx, tcp: { ...ctx.tcp, connect: never }, fs: { ...ctx.fs, probeWrites: hungProbe } };
 }
 
 test("a primary on a hung disk is degraded, and fails after minutes only if a replica can take over", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   for (const isReplicaHung of [false, true]) {
     const { one, two } = await replicating();
     const findings: unknown[] = [];
     for (let round = 0; round < 3; round += 1) {
-      pass(70);
+      advanceSeconds(70);
       await spec.monitor(isReplicaHung ? onHungDisk(two.context()) : two.context());
       const report = await spec.monitor(onHungDisk(one.context()));
       assert.ok(typeof report === "object");

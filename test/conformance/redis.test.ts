@@ -1,4 +1,12 @@
 // Promotion and resynchronisation rules of the Redis agent, on two nodes in memory.
+//
+// `one` and `two` are the nodes (redis-nodes.ts). After `replicating()`, `one` is the primary, and `two` is its
+// replica, in sync at offset 500. `isEligible()` runs a monitor, and tells whether the node may be promoted.
+// `setPrimary()` without a node makes the cluster list no primary. `restart()` loads the append-only file, and then
+// applies the given changes to the server.
+//
+// The "marker" is a replication position that the agent stores in the data, as a Redis function (`library`). A server
+// whose upstream is `NOBODY` follows no primary.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -85,7 +93,7 @@ test("a demotion asks for acknowledgements, and its final offset covers a write 
     return JSON.parse(one.world.record.value ?? "").floor;
   };
 
-  // The request itself has 37 bytes.
+  // The request for acknowledgements itself adds 37 bytes to the stream, which are not a write.
   assert.deepEqual([await floorAfter(37), await floorAfter(100)], [600, 700]);
 });
 
@@ -134,15 +142,15 @@ test("takeDataOf promotes a copy that lacks writes, and counts once", async () =
 });
 
 test("an out-of-sync copy reports what it lacks; accepting a loss is advised only when no copy can qualify", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   const { one, two, setPrimary, losePrimary } = await replicating();
-  pass(10);
+  advanceSeconds(10);
   Object.assign(one.redis, { offset: 800, replicas: {} });
   await spec.monitor(one.context());
   setPrimary();
   const lastingAdvice = async (): Promise<string> => {
     assert.doesNotMatch(await two.degraded(), /accept-loss/);
-    pass(60);
+    advanceSeconds(60);
     return await two.degraded();
   };
   await one.restart({ isLoading: true });
@@ -155,14 +163,14 @@ test("an out-of-sync copy reports what it lacks; accepting a loss is advised onl
 });
 
 test("nobody waits for a copy that has restarted from an old snapshot", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   const { one, two, setPrimary, replicate } = await replicating();
   const { replicationId, offset, library } = one.redis;
   for (const later of [600, 700]) await replicate(later);
   setPrimary();
   for (const { restart } of [one, two]) await restart({ replicationId, offset, library });
   await two.degraded();
-  pass(60);
+  advanceSeconds(60);
   assert.match(await two.degraded(), /accept-loss/);
 });
 
@@ -173,38 +181,38 @@ for (const [situation, isInMaintenance, isMonitored, isHeard, isEligible] of [
   ["no monitor runs anywhere", false, false, false, false],
 ] as const) {
   test(`the primary's last monitor is a minute old, ${situation}: ${isEligible ? "failover" : "no failover"}`, async (t) => {
-    const pass = useClock(t);
+    const advanceSeconds = useClock(t);
     const { one, two, inMaintenance, losePrimary, promote } = await replicating();
     if (isInMaintenance) inMaintenance.add(one.node);
     for (let seconds = 10; seconds <= 60; seconds += 10) {
-      pass(10);
+      advanceSeconds(10);
       two.redis.silenceSeconds = isHeard ? 0 : seconds;
       if (isMonitored) await spec.monitor(two.context());
     }
     losePrimary();
     assert.equal(await two.isEligible(), isEligible);
-    pass(60);
+    advanceSeconds(60);
     await (isEligible ? promote(two) : assert.rejects(promote(two)));
   });
 }
 
 test("a monitor that is cancelled for a slow fence does not count as maintenance; one that was late before does", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   for (const [secondsUntilLoss, isEligible] of [
     [10, true],
     [60, false],
   ] as const) {
     const { one, two, lostAtMs, losePrimary } = await replicating();
-    pass(secondsUntilLoss);
+    advanceSeconds(secondsUntilLoss);
     losePrimary();
     lostAtMs.set(one.node, Date.now());
-    pass(60);
+    advanceSeconds(60);
     assert.equal(await two.isEligible(), isEligible);
   }
 });
 
 test("a slow fence of a primary in maintenance is no lag; a link that was silent before is", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   for (const [silenceSeconds, isEligible] of [
     [0, true],
     [18, false],
@@ -214,19 +222,19 @@ test("a slow fence of a primary in maintenance is no lag; a link that was silent
     two.redis.silenceSeconds = silenceSeconds;
     await spec.monitor(two.context());
 
-    pass(5);
+    advanceSeconds(5);
     losePrimary();
     lostAtMs.set(one.node, Date.now());
-    pass(60);
+    advanceSeconds(60);
     assert.equal(await two.isEligible(), isEligible);
   }
 });
 
 test("the time without power does not count as maintenance", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   const { two, losePrimary } = await replicating();
   losePrimary();
-  pass(3_600);
+  advanceSeconds(3_600);
   await two.restart();
   assert.equal(await two.isEligible(), true);
 });
@@ -267,6 +275,7 @@ test("a promotion that loses data is undone, and no replica follows it", async (
   setPrimary();
   await spec.monitor(one.context());
   const { library, offset } = two.redis;
+  // The replica loses its marker at the moment of its promotion.
   Object.defineProperty(two.redis, "library", {
     get: () => (two.redis.upstream === undefined ? "" : library),
     set() {},
@@ -282,6 +291,7 @@ test("a promotion that loses data is undone, and no replica follows it", async (
   await assert.rejects(async () => await spec.actions?.["reinit"]?.run(one.context()), /No other node/);
 });
 
+// The agent's parameters, the server's own settings, and the user and password that result.
 for (const [what, params, configured, expected] of [
   ["the agent's password", {}, { masterauth: "old" }, [undefined, "secret"]],
   ["the agent's ACL user", { aclUser: "agent" }, {}, ["agent", "secret"]],
@@ -320,7 +330,7 @@ test("a replica whose link is down gets a changed password", async () => {
 });
 
 test("the primary's forecast is the same under load, and agrees with the election", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   for (const isCutOff of [false, true]) {
     const { one, two, replicate, losePrimary } = await replicating();
     const forecast = async () => {
@@ -334,7 +344,7 @@ test("the primary's forecast is the same under load, and agrees with the electio
     }
 
     Object.assign(one.redis, { offset: 800, replicas: isCutOff ? {} : { "192.0.2.2": 800 } });
-    pass(10);
+    advanceSeconds(10);
     const { candidates = [], cause } = (await forecast()) ?? {};
     assert.equal(cause, isCutOff ? "out-of-sync" : undefined);
 
@@ -367,7 +377,7 @@ test("the forecast has the replicas that min-replicas-to-write needs", async () 
 });
 
 test("a replica that hears nothing from the primary is not shown as catching up", async (t) => {
-  const pass = useClock(t);
+  const advanceSeconds = useClock(t);
   const { one, two } = await replicating();
   const detail = async (silenceSeconds: number) => {
     Object.assign(two.redis, { silenceSeconds });
@@ -376,7 +386,7 @@ test("a replica that hears nothing from the primary is not shown as catching up"
   };
   assert.equal(await detail(9), "streaming", "an idle primary pings only every 10 s");
 
-  pass(10);
+  advanceSeconds(10);
   Object.assign(one.redis, { offset: 800, replicas: {} });
   await spec.monitor(one.context());
   assert.deepEqual([await detail(1), await detail(9)], ["catching up", "not replicating"]);

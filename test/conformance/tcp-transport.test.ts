@@ -14,7 +14,10 @@ type Mistake = "never reconnects" | "no bound" | "no framing" | "wrong permissio
 const node = (id: string, last: number) => ({ id, addresses: [`192.0.2.${last}:7001`] });
 const nodes = [node("a", 1), node("b", 2), node("c", 3)] as const;
 
-/** The template's receiver, and a sender that writes whatever it gets. */
+/**
+ * A transport with the template's receiver, and a sender that writes whatever it gets. Its backlog is always unbounded,
+ * so "no bound" adds no other mistake.
+ */
 function naive(mistake: Mistake) {
   return defineTransport({
     name: "naive",

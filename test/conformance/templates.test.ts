@@ -105,6 +105,7 @@ test("a node that names their files loads a project of each kind of plugin", asy
   }
 });
 
+/** Lines of a plugin that must pass the type check. */
 const WORKS = [
   'import { $, glob, type ProcessOutput, retry } from "zx";',
   'import { Redis } from "ioredis";',
@@ -123,6 +124,7 @@ const WORKS = [
   'export const answer: Response = await fetch(new URL("http://a"), { signal: AbortSignal.timeout(1) });',
   "setTimeout(() => console.log(Buffer.from(process.platform), structuredClone(crypto.randomUUID())), 1).unref();",
 ];
+/** Lines of a plugin that must each fail the type check. */
 const FAILS = [
   ...["document.title;", "Deno.pid;", 'require("a");', "__dirname;", "EventSource;", "process.exit(1);"],
   'import { readFileSync } from "node:fs"; readFileSync;',
@@ -159,7 +161,7 @@ test("a project vendors Systole, and names neither a registry's package of that 
   const listed = execFileSync("tar", ["-tzf", join(project, spec.slice("file:".length))], { encoding: "utf8" });
   for (const file of ["package.json", "NOTICE", "dist/sdk.mjs", "dist/sdk-testing.mjs", "dist/types/mod.d.ts"])
     assert.ok(listed.split("\n").includes(`package/${file}`), file);
-  for (const file of readdirSync(project).filter((one) => one.endsWith(".json")))
+  for (const file of readdirSync(project).filter((name) => name.endsWith(".json")))
     assert.doesNotMatch(readFileSync(join(project, file), "utf8"), /\.\.\/|["':]\/\w/, file);
 });
 

@@ -1,4 +1,4 @@
-// A transport that provides its own views passes the kit's rules.
+// Tests that a transport that provides its own membership views passes the rules of the conformance kit.
 
 import { testTransport } from "systole/sdk/testing";
 import ringTransport from "./ring-transport.ts";

@@ -1,4 +1,5 @@
-// The agent virtual-machine: its kit, and behaviour that neither the kit nor the test with a real libvirt covers.
+// Runs the agent virtual-machine through the conformance kit, and tests behaviour that neither the kit nor the test
+// with a real libvirt covers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -117,19 +118,25 @@ const disk = (name: string, target = "vda", device = "disk") =>
 const withDevices = (devices: string) => `<domain><name>guest</name><devices>${devices}</devices></domain>`;
 const [BASE, OVERLAY, EXTRA] = [disk("base"), disk("overlay"), disk("extra", "vdb")];
 
-/** A guest runs on `first`. The two hosts share only the record. */
+/**
+ * Two hosts that share only the agent's cluster-wide record. A guest with these devices runs on `first`. `second()` is
+ * a context on the host `other`.
+ */
 async function hosts(devices: string) {
   const [first, other] = [machine(), machine()];
   const second = () => ({ ...other.ctx(), node: "second", record: first.ctx().record });
+  // Changes the devices in the definition file.
   const edit = async (next: string, machines = [first, other]) => {
     for (const { ctx } of machines) {
       await ctx().sleep(1_000);
       await ctx().fs.writeText("/srv/guest.xml", withDevices(next));
     }
   };
+  // Changes the devices of the running guest, as a snapshot or a hot-plug does.
   const change = (next: string) => Object.assign(first.libvirt.domains.get("guest") ?? {}, { xml: withDevices(next) });
   const isDegraded = async () => (await spec.monitor(first.ctx())) !== "running";
 
+  // The guest dies with these devices in libvirt's persistent domain, and a monitor notices.
   const crashWith = async (next: string) => {
     first.libvirt.defined.set("guest", withDevices(next));
     first.libvirt.kill();
@@ -295,6 +302,7 @@ test("a disk whose XML exceeds the record is still protected", async () => {
 });
 
 test("a guest that has started with an older or empty TPM is degraded", async () => {
+  // When the TPM state on the second host was written, if it has one. On the first host, that was at 100.
   for (const [seconds, isOlder] of [
     [undefined, true],
     [99, true],

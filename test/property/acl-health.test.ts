@@ -1,5 +1,6 @@
-// In random states and with random roles, a limited user sees root's health of her resources, and nothing hidden.
-// Every name and value that she may not read contains "private".
+// Tests the status that access control shows to Ann, a limited user, in random states and with random roles. Her
+// resources must have the same health as in the unfiltered status, and nothing hidden may appear. Every name and value
+// that she may not read contains "private".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,6 +29,7 @@ const ANN: Identity = { caller: { role: "change", uid: 54_001, user: "ann@n1" },
 
 const VISIBLE = ["web", "kv", "till", "inner"];
 const SERVICES = [...VISIBLE, "private-db", "private-member"];
+/** The resources that provide remote, guest and bundle nodes. */
 const HOSTS = ["r1", "private-vm", "g1", "box-podman-0", "box-0"];
 
 const DENIALS = ['read xpath="/cib"', `deny xpath="//acls|//*[contains(@id,'private') or contains(@value,'private')]"`];
@@ -79,6 +81,7 @@ function nodeState(name: string, { services, hosts, loop, rollout }: Scenario): 
     if (hasFailCount) attributes[`fail-count-${id}#monitor_30000`] = "1";
   }
 
+  // In the notation of remote-cibs.ts, "!" marks a failed resource.
   const running = local.map(({ id, isFailed }) => (isFailed ? `${id}!` : id));
   const state = name.startsWith("n") ? member(Number(name[1]), running) : remote(name, running);
   const set = pairs("instance_attributes", `status-${name}`, attributes);
@@ -111,7 +114,7 @@ function cibOf(scenario: Scenario): Element {
   return parseXml(formatXml(cib).replace("</configuration>", `${tags}${acls}$&`));
 }
 
-/** Without nodes and other resources, whose problems would cover those of this one. */
+/** The problems of one resource. Those of nodes and other resources are left out, because they would mask them. */
 function problemsWithin(status: ClusterStatus, id: string): Problem[] {
   const resources = status.resources.flatMap(withMembers).filter((found) => found.id === id);
   const ids = resources.flatMap(withMembers).map((found) => found.id);

@@ -1,4 +1,5 @@
-// What a node reads from the availability record must not depend on when the marks came, or on when it last read them.
+// Tests the replay of the availability record, which is a set of marks: observations such as "web is up on n1". What a
+// node reads from the record must not depend on when the marks came, or on when it last read them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +13,7 @@ import { runs } from "../runs.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const OPTIONS = { seed: 1, numRuns: runs(1_000) };
-/** So that the marks span two days. */
+/** Marks begin 20 s before midnight, so that they span two days. */
 const BEFORE_MIDNIGHT_MS = 86_380_000;
 
 const node = fc.constantFrom(...NODES);
@@ -33,7 +34,7 @@ const observation = fc.oneof(
   fc.record({ kind: fc.constant("started"), node, boot: fc.constant(""), isReboot: fc.constant(true) }),
 );
 
-/** In the order of their arrival. */
+/** Marks in the order of their arrival, one each second. Some arrive 1 or 5 s late. */
 const history = fc
   .array(fc.tuple(observation, fc.constantFrom(0, 0, 0, 1, 5)), { maxLength: 60, size: "max" })
   .map((all) =>
@@ -74,6 +75,7 @@ test("a replay in steps leaves nothing to read, and agrees with one from the sta
   });
   const read = t.mock.method(Replay.prototype, "read");
 
+  // During the replay comes no mark, a mark after all others, or a mark before all others.
   for (const meanwhile of [[], [up(MARKS + 1)], [up(0)]]) {
     const set = new MarkSet();
     set.add(Array.from({ length: MARKS }, (_, index) => up(index + 1)));

@@ -50,8 +50,8 @@ const condition = fc.constantFrom<(id: string) => Element>(
 );
 
 /**
- * Up to three sets, with the ids OWNER-0 and so on. References lead into the first set of `lenders`, or nowhere if that
- * is not drawn.
+ * Draws up to three attribute sets, with the ids OWNER-0 and so on. An id-ref points into the first set of one of the
+ * `lenders`, and dangles if that set was not drawn.
  */
 function sets(
   kind: string,
@@ -142,7 +142,7 @@ const moments = fc.record({
 });
 
 const flat = (resources: readonly ResourceStatus[]): ResourceStatus[] =>
-  resources.flatMap((one) => [one, ...flat(one.members)]);
+  resources.flatMap((status) => [status, ...flat(status.members)]);
 
 function withParts(resource: Definition): Definition[] {
   if (resource.kind === "group") return [resource, ...resource.members];

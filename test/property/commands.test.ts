@@ -1,4 +1,5 @@
-// Tests the command-line parser and the script writer against bash.
+// Tests how the SDK runs the command lines of plugins, by comparison with bash: the parser for commands that need no
+// shell, and the script writer for those that do. A fragment is source text, or an interpolated `{ value }`.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -24,6 +25,7 @@ after(() => rmSync(directory, { recursive: true }));
 /** Runs each script with an empty search path and a `show` that prints its arguments. Returns the output of each. */
 function showInBash(scripts: readonly string[], shell = BASH): string[][] {
   const show = `PATH=/nonexistent; show() { for word; do printf '%s\\0' "$word"; done; }`;
+  // In the output, \0 ends each argument, and \1 ends each script.
   const lines = scripts.map((script) => `eval '${script.replaceAll("'", "'\\''")}' </dev/null; printf '\\1'`);
   const input = [show, ...lines].join("\n");
   const output = execFileSync(shell, [], { input, cwd: directory, env: { HOME: "/home", a: "A" }, encoding: "utf8" });

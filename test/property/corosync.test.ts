@@ -40,7 +40,7 @@ const DATAGRAMS: readonly Datagram[] = [
 ];
 const PLAIN = DATAGRAMS.map((datagram) => codec.encode(datagram));
 
-const sealOf = (self: number, incarnation: number): DatagramCipher =>
+const cipherOf = (self: number, incarnation: number): DatagramCipher =>
   new DatagramCipher({
     key: new Uint8Array(32),
     cluster: "field",
@@ -55,27 +55,29 @@ function corruptNumbers(numbers: Uint32Array, random: Random): Uint32Array {
   return numbers.map((number) => (random.chance(0.8) ? number : random.integer(0, 2 ** 32 - 1)));
 }
 
-function damaged(one: RecordedCall, random: Random, peer: DatagramCipher): RecordedCall {
-  if (one.what === "members") {
-    const [all, left, joined] = one.lists;
+/** Corrupts a recorded callback of the daemon. `peer` encrypts as node 2 does. */
+function damaged(call: RecordedCall, random: Random, peer: DatagramCipher): RecordedCall {
+  if (call.what === "members") {
+    const [all, left, joined] = call.lists;
     return {
-      ...one,
+      ...call,
       lists: [corruptNumbers(all, random), corruptNumbers(left, random), corruptNumbers(joined, random)],
     };
   }
-  if (one.what === "votes") return { ...one, info: one.info.map((byte) => (random.chance(0.9) ? byte : byte ^ 0xff)) };
-  if (one.what !== "message") return { ...one, ring: random.chance(0.5) ? one.ring : `${random.integer(0, 99)}.a` };
+  if (call.what === "votes")
+    return { ...call, info: call.info.map((byte) => (random.chance(0.9) ? byte : byte ^ 0xff)) };
+  if (call.what !== "message") return { ...call, ring: random.chance(0.5) ? call.ring : `${random.integer(0, 99)}.a` };
   const node = random.chance(0.9) ? 2 : random.integer(0, 2 ** 32 - 1);
-  if (random.chance(0.25)) return { ...one, node, bytes: mutated(one.bytes, random) };
+  if (random.chance(0.25)) return { ...call, node, bytes: mutated(call.bytes, random) };
   const inner = random.chance(2 / 3)
     ? peer.encrypt(1, mutated(random.pick(PLAIN), random))
-    : mutated(one.bytes.subarray(12), random);
-  return { ...one, node, bytes: packMessage(1, inner) };
+    : mutated(call.bytes.subarray(12), random);
+  return { ...call, node, bytes: packMessage(1, inner) };
 }
 
 test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, async () => {
   const random = new Random("corosync");
-  const [self, peer] = [sealOf(1, 3), sealOf(2, 12)];
+  const [self, peer] = [cipherOf(1, 3), cipherOf(2, 12)];
   const outcomes = new Map<string, number>();
   const count = (outcome: string): void => void outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
   const listener = await listen((_, bytes) => {
@@ -99,8 +101,8 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   assert.ok(grownBytes < MAX_GROWTH_BYTES, `${grownBytes} bytes more`);
   const warned = listener.logged.filter((line) => line.includes("Dropped"));
   assert.ok(warned.length < 40, `${warned.length} lines in the log`);
-  for (const one of ["read", "invalid", "unknown-type", "wrong-key", "not-systole", "misdirected"])
-    assert.ok((outcomes.get(one) ?? 0) > 0, `${one} never came: ${JSON.stringify([...outcomes])}`);
+  for (const outcome of ["read", "invalid", "unknown-type", "wrong-key", "not-systole", "misdirected"])
+    assert.ok((outcomes.get(outcome) ?? 0) > 0, `${outcome} never came: ${JSON.stringify([...outcomes])}`);
   process.stdout.write(`${RUNS} messages, ${grownBytes} bytes more: ${JSON.stringify(Object.fromEntries(outcomes))}\n`);
   await listener.connection.close();
 });

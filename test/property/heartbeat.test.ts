@@ -24,7 +24,7 @@ const MAX_EFFECTS = 600;
 const SHORT_LIVED_MESSAGES = 100;
 /** Messages between two event loop turns, in which zlib frees its failed streams. */
 const TURN = 1_000;
-/** The list of all nodes, at most 256. */
+/** The longest field that a member may send: the list of all nodes, of which there are at most 256. */
 const LONGEST_FIELD = 257 * 65;
 
 const CORPUS: readonly Uint8Array[] = [
@@ -118,7 +118,8 @@ function nonsense(random: Random): Uint8Array {
 test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, async () => {
   const random = new Random("heartbeat");
   const begin = () => new Members({ ...optionsOf("ts1", ["n1", "n2"]), mayJoin: true });
-  // One member lasts for the whole test. The other does not yet know the highest forged generation.
+  // Two members get every message. The first lasts for the whole test. The second is replaced regularly, so that it
+  // does not yet know the highest forged generation.
   const all = [begin(), begin()];
   const countDrop = createDrops();
   const outcomes = new Map<Drop | "read", number>();
@@ -126,7 +127,7 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   for (let run = 0; run < RUNS; run += 1) {
     if (run % TURN === 0) await new Promise((resolve) => setImmediate(resolve));
     if (run === Math.floor(RUNS / 10)) settledBytes = retainedBytes();
-    // While the members are still in use.
+    // Measure inside the loop, while the members are still in use.
     if (run === RUNS - 1) grownBytes = retainedBytes() - settledBytes;
     const broken = damage(random.pick(CORPUS), random);
     const bytes = random.chance(0.5) ? broken : random.chance(0.5) ? withDigest(broken, random) : nonsense(random);
@@ -152,7 +153,7 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   assert.ok(grownBytes < MAX_GROWTH_BYTES, `${grownBytes} bytes more`);
   assert.ok(lines < 600, `${lines} lines in the log`);
   const rare = IS_QUICK ? [] : (["unknown-key"] as const);
-  for (const one of ["read", "foreign", "wrong-key", "malformed", "incomplete", ...rare] as const)
-    assert.ok((outcomes.get(one) ?? 0) > 0, `${one} never came: ${JSON.stringify([...outcomes])}`);
+  for (const kind of ["read", "foreign", "wrong-key", "malformed", "incomplete", ...rare] as const)
+    assert.ok((outcomes.get(kind) ?? 0) > 0, `${kind} never came: ${JSON.stringify([...outcomes])}`);
   process.stdout.write(`${RUNS} messages, ${grownBytes} bytes more: ${JSON.stringify(Object.fromEntries(outcomes))}\n`);
 });

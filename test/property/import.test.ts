@@ -107,6 +107,7 @@ test("any file gives a valid result or an error message", async () => {
         assert.ok(at === undefined || (at >= 1 && at <= count), `line ${at} of ${count}`);
         assert.match(says, /\S/);
       }
+      // A result with gaps is incomplete, and need not be valid.
       if (result.gaps.length > 0) return;
       results += 1;
       if (result.kind === "haresources" || result.kind === "keepalived.conf") parseXml(result.content);
@@ -132,6 +133,7 @@ test("a long header of comments and blank lines changes nothing, and does not ha
   assert.equal(foreignFile(`${header}something else\n`), undefined);
 });
 
+/** A line within a vrrp_instance of keepalived.conf. */
 const leaf = fc.constantFrom(
   ...["priority 255", "priority 1", "state MASTER", "nopreempt", "interface eth1", "dont_track_primary"],
   ...["@n1 priority 7", "@n2 interface ens3", "@^n2 nopreempt", "$A=x $A", "$B=eth2", "interface $B", "use_vmac"],

@@ -1,5 +1,5 @@
-// Whatever the cluster accepts arrives: sizes around every limit go through the validator, whole nodes and the real
-// codec.
+// Tests that the size limits agree with each other: whatever the validator accepts must also fit into the messages
+// between nodes. Sizes around every limit go through the validator, whole nodes and the real codec.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,6 +22,7 @@ const codec = createMessageCodec();
 const nodes = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
 const SETTINGS = { nodes, mode: "fence" as const, acceptLoss: true };
 
+/** An ordinary resource. `own` and `inherited` count the extra parameters of the resource and of its template. */
 const PLAIN = {
   id: "web",
   type: "dummy",
@@ -62,6 +63,7 @@ function documentOf(shape: Shape) {
   return edited.cib;
 }
 
+/** The codes with which the validator refuses a change from the resource `stored` to `shape`. */
 function refusalsOf(shape: Shape, stored = PLAIN): string[] {
   return createValidator(SETTINGS)(documentOf(shape), documentOf(stored)).map(({ code }) => code);
 }
@@ -82,6 +84,7 @@ function running(shape: Shape): Cluster {
   return cluster;
 }
 
+/** Each limit, and one more. */
 const around = (...limits: number[]) => fc.constantFrom(...limits.flatMap((limit) => [limit, limit + 1]));
 const mostly = <Value>(usual: Value, rare: fc.Arbitrary<Value>) =>
   fc.oneof({ arbitrary: fc.constant(usual), weight: 2 }, rare);

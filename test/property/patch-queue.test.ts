@@ -1,4 +1,5 @@
-// The queue of `systole patch`, under any order of its writes, and with waiters that were killed.
+// Tests the queue of `systole patch`, in which one run of the command at a time has the turn to patch its node. The
+// queue must hold under any order of its writes, and with waiters that were killed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +18,7 @@ import type { PatchRecord, PatchTurn } from "../../runtime/model/records/patch-t
 
 const NODES = ["n1", "n2", "n3"];
 const ORIGIN = { phase: "draining", dueEpochMs: 0, bootId: "boot", wasStandby: false } as const;
-/** Two on each node. */
+/** Two runs of the command on each node. */
 const RUNS = [...NODES, ...NODES].map((node, at): PatchTurn => ({ ...ORIGIN, id: `${at}`, node, promotable: [] }));
 
 const WRITES = {
@@ -56,6 +57,7 @@ test("the waiters that run least go first, and none that was killed blocks the o
     const lightestOf = (nodes: readonly string[]) =>
       waiting.filter((node) => loads.get(node) === Math.min(...nodes.map((name) => loads.get(name) ?? 0)));
 
+    // At first a waiter yields to every node with less load, then only to those that wait, and finally to none.
     assert.deepEqual(mayGo(0, 0), lightestOf(NODES));
     assert.deepEqual(mayGo(GATHER_MS, 0), lightestOf(waiting));
     assert.deepEqual(mayGo(PASS_OVER_MS, PASS_OVER_MS), waiting);

@@ -1,4 +1,8 @@
-// Tests the promotion rules on random histories of one primary: every promotable node has every acknowledged commit.
+// Tests the promotion rules of the replicating agents, on random histories and on single cases: every node that may be
+// promoted has every acknowledged commit.
+//
+// "p" is the last primary, and "a", "b" and "c" are replicas. A verdict is the code of a refusal, or undefined if the
+// node may be promoted. plugins/agents/shared/replication/record.ts explains the members of the record.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,6 +16,7 @@ import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replicati
 import { runs } from "../runs.ts";
 
 const REPLICAS = ["a", "b", "c"];
+/** The position of a copy. By default, it is in the history and the database of `RECORD`. */
 const at = (offset: number, history = "2", database = "7") => ({ database, history, offset });
 const RECORD: ReplicationRecord = {
   term: 2,
@@ -34,6 +39,7 @@ const step = fc.tuple(
 
 test("with synchronous replication, no promotion loses an acknowledged commit", () => {
   let promotions = 0;
+  // `acks`: how many replicas must confirm a commit. `present`: the replicas that take part in the election.
   const check = (acks: number, steps: readonly (readonly [string, string])[], present: readonly string[]) => {
     const offsets = new Map(REPLICAS.map((node) => [node, 0]));
     const connected = new Set<string>();
@@ -45,8 +51,12 @@ test("with synchronous replication, no promotion loses an acknowledged commit", 
       if (what === "leave") connected.delete(node);
       if (what === "join") record = { ...record, followers: nodeSet([...record.followers, node]) };
       if (what === "join") connected.add(node);
-      const links = [...connected].map((one) => ({ node: one, offset: offsets.get(one) ?? 0, isAcknowledging: true }));
-      const confirmed = links.map(({ offset }) => offset).sort((one, other) => other - one)[acks - 1];
+      const links = [...connected].map((name) => ({
+        node: name,
+        offset: offsets.get(name) ?? 0,
+        isAcknowledging: true,
+      }));
+      const confirmed = links.map(({ offset }) => offset).sort((a, b) => b - a)[acks - 1];
       acknowledged = Math.max(acknowledged, confirmed ?? 0);
       const sample = { position: at(written), links, acks };
       const caughtUp = links.filter(({ offset }) => offset === written).map((link) => link.node);
@@ -66,6 +76,7 @@ test("with synchronous replication, no promotion loses an acknowledged commit", 
 });
 
 test("each reason to refuse a promotion, and each way to qualify", () => {
+  // The verdict on "a", given changes to the record and the positions by node.
   const verdict = (change: Partial<ReplicationRecord>, positions: Record<string, ReturnType<typeof at>>) =>
     refusalOf({ ...RECORD, acks: 0, ...change }, "a", new Map(Object.entries(positions)))?.code;
   assert.equal(verdict({ inSync: ["a"] }, { a: at(5) }), undefined);
@@ -97,6 +108,7 @@ test("the first promotion needs one database, and a report from every node", () 
   assert.equal(firstRefusalOf(at(5), new Map(), ["b"])?.code, "undecided");
 });
 
+/** A position in a history that has forked from these ancestors, each given with the offset at which it ends. */
 const after = (history: string, offset: number, ...ancestors: readonly (readonly [string, number])[]) => ({
   ...at(offset, history),
   ancestors: ancestors.map(([name, end]) => ({ history: name, offset: end })),
@@ -104,6 +116,7 @@ const after = (history: string, offset: number, ...ancestors: readonly (readonly
 
 test("a history that the record does not know stops the election, and an old one does not", () => {
   const record = { ...RECORD, acks: 0, inSync: ["a", "b"], parent: { history: "1", offset: 3 } };
+  // The verdicts on "a" and "b". "a" is in the record's history, and "b" is at `position`.
   const verdicts = (position: ReturnType<typeof at>, change: Partial<ReplicationRecord> = {}) => {
     const all = new Map(Object.entries({ a: after("2", 5, ["1", 3]), b: position }));
     return ["a", "b"].map((node) => refusalOf({ ...record, floor: 4, ...change }, node, all)?.code);
@@ -132,6 +145,7 @@ test("without a record, a copy is promoted only if it has the writes of all othe
 });
 
 test("a standby has diverged if it went beyond the fork, or onto another branch", () => {
+  // The history file of timeline 11 (0B): timeline 1 ends at offset 256, and timeline 10 (0A) at 2^32.
   const forks = "1\t0/100\tno recovery target specified\n\n10\t1/0\tno recovery target specified\n";
   const follows = (offset: number, history: string) => isAncestor(at(offset, history), "0000000B", forks);
   assert.deepEqual(

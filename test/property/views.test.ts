@@ -1,5 +1,6 @@
-// Whatever one view reports about the present, `doctor` reports with the same code. The commands run against the
-// control socket of a simulated cluster, after random mistakes and faults.
+// Tests that `doctor` is complete: whatever another view (a command, the metrics, the console or the alerts) reports
+// about the present, `doctor` reports with the same code. The commands run against the control socket of a simulated
+// cluster, after random misconfigurations and faults.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -56,10 +57,11 @@ const scenarios = fc.record({
   constraints: fc.subarray([CYCLE, location("web", "n2", "-INFINITY"), location("db", "n9", 5)]),
   events: fc.shuffledSubarray(Object.keys(EVENTS), { maxLength: 3 }),
   unready: fc.constantFrom({}, { n2: { state: "not-ready", reason: "It lacks a file." } }),
-  /** Since the last assessment. */
+  /** The fence device has broken since the last assessment of readiness. */
   hasDeviceBroken: fc.boolean(),
 });
 
+/** Plays the scenario in a simulated cluster, and makes the fake node serve the resulting status. */
 function serve(node: FakeNode, { devices, constraints, events, unready, hasDeviceBroken }) {
   const resources = service("web") + service("db") + clone("kv", { promotable: true });
   const cluster = settledCluster({ resources, devices, constraints: constraints.join("") });
@@ -82,7 +84,7 @@ function serve(node: FakeNode, { devices, constraints, events, unready, hasDevic
   return report;
 }
 
-/** By view. */
+/** The codes of the problems that each view reports. */
 async function reportedCodes(node: FakeNode, report): Promise<Record<string, string[]>> {
   const problemsOf = async (line: string) =>
     JSON.parse((await node.run(`${line} --json`)).out).problems ?? assert.fail(`${line} has no problems`);

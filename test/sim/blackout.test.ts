@@ -1,4 +1,4 @@
-// Tests who resumes after a blackout without an operator, and who must not.
+// Tests which nodes resume without an operator after all have lost power, and which must not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,6 +23,7 @@ const ARBITER_SITES: readonly Site[] = [
   { setup: { quorum: "arbiter", fencing: "watchdog" }, nodes: 4 },
 ];
 
+/** Yields `seeds` running clusters for each site, each with a different seed. */
 async function* scenariosOf(sites: readonly Site[], seeds: number): AsyncGenerator<Scenario> {
   for (const [at, site] of sites.entries()) {
     for (let seed = at * seeds; seed < (at + 1) * seeds; seed += 1) yield new Scenario({ ...site, seed }).found();
@@ -52,6 +53,7 @@ test("the last survivor resumes, although its peer is cut off, fencing fails at 
     const { world, random, name } = scenario;
     const { survivors, lost, repair } = await outlive(scenario);
 
+    // The power returns, and fails again at a random moment. When it is back, the fence devices fail.
     switchPower(random.chance(0.5) ? survivors : world.members, "on");
     await scenario.pass(random.between(0, 45_000));
     switchPower(survivors, "off");

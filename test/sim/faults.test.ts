@@ -1,4 +1,5 @@
-// Tests that all faults are repaired in the end, including nodes that the cluster fences afterwards.
+// Tests that the simulator repairs all its faults at the end of a run, and also powers on the nodes that the cluster
+// fences afterwards.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +11,7 @@ import { Trace } from "./trace.ts";
 import { World } from "./world.ts";
 
 const NODES = 9;
-/** Between the healing and the end of a run are four times as many. */
+/** A quarter of the time for which a run goes on after its faults are healed. */
 const SOON_MS = 60_000;
 
 test("nodes fenced after the faults are powered on again soon, even if that is all but one", async () => {

@@ -17,7 +17,10 @@ function formatResult(result: RunResult): string {
   return `seed ${result.seed}: ${violations.join("; ")}`;
 }
 
-/** Runs seeds until the named checker reports a violation; returns how many it took. */
+/**
+ * Runs up to `most` seeds until the named checker reports a violation, and returns how many it took, or infinity.
+ * `turn` overrides the drawn parameters of the simulation, to make a component lie.
+ */
 async function seedsUntil(checker: string, layer: Layer, most: number, turn: (dials: Dials) => Dials): Promise<number> {
   for (let seed = 1; seed <= most; seed += 1) {
     const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn, setup: PLAIN_SETUP, ordinary: true });

@@ -1,4 +1,5 @@
-// Changes of address, replaced machines, a pair that grows and shrinks, and changes of the mode, under faults.
+// Tests changes of the membership under faults: new addresses, replaced machines, a pair that grows and shrinks, and
+// changes of the quorum mode.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,10 +12,12 @@ import { PLAIN_SETUP, type Setup } from "./setups.ts";
 const SEEDS = Number(process.env["SYSTOLE_MEMBER_SEEDS"] ?? 1);
 const FAULTS = { ...NO_FAULTS, partition: 2, crash: 1, "crash-at-effect": 2, "power-loss": 1, "crash-all": 1 };
 
+/** Runs clusters whose operators do only these kinds of operation. Each kind must complete at least once. */
 async function simulate(quorum: Setup["quorum"], kinds: readonly OperationKind[]): Promise<void> {
   const turn = ({ votesIntervalMs: _, ...dials }: Dials): Dials => ({
     ...(kinds.includes("mode-change") ? withModeChanges(dials, new Random("modes")) : dials),
-    // With a replaced machine, that would be two lost stores of three. recovery.test.ts has that case.
+    // The arbiter must not lose its data: with a replaced machine, two of three stores would be lost. recovery.test.ts
+    // has that case.
     ...(dials.arbiter && kinds.includes("member-replace") && { arbiter: { ...dials.arbiter, forgetRate: 0 } }),
     faultIntervalMs: 40_000,
     faultWeights: FAULTS,

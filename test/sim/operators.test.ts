@@ -1,4 +1,5 @@
-// Tests that operators who configure a late-forming cluster make no further changes once the repair has begun.
+// Tests the simulated operators in a cluster that gets quorum only after its faults have ended. They configure it, undo
+// their temporary changes, and then request nothing more.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,8 @@
-// Tests restores and recoveries, and the return of the nodes that have missed them.
+// Tests restores from a backup, recoveries (`systole cib recover --accept-loss`), and the return of the nodes that have
+// missed them.
+//
+// Each test writes numbered values to a register, which is a cluster property. The value that a node ends up with shows
+// whose configuration has won. `life` is the Systole process of a node, and undefined while none runs.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,10 +17,12 @@ import { Scenario, type ScenarioOptions } from "./scenario.ts";
 
 const SETTLE_MS = 40_000;
 
-/** An operator at a simulated cluster. Machines stay off until it starts them. */
+/** A simulated cluster, with the actions of its operator. Machines stay off until the test starts them. */
 class Site {
   readonly scenario: Scenario;
+  /** Each node that has reported discarded changes, with their values: "n2: value-3,value-4". */
   readonly discards: string[] = [];
+  /** The nodes that have given up a restored backup. */
   readonly droppedRestores: string[] = [];
   onObservation: (seen: Observation) => void = () => {};
   readonly #done = new Set<string>();
@@ -39,10 +45,12 @@ class Site {
     return this.scenario.world.members[id - 1] ?? assert.fail(`no node ${id}`);
   }
 
+  /** The value of the register on each node, in the order of the ids; undefined for a node that is down. */
   get registers(): (number | undefined)[] {
     return this.scenario.world.members.map(({ life }) => life?.cib && readRegisters(life.cib)[0]);
   }
 
+  /** The ids of the nodes that are in a primary view, and so may change the configuration. */
   get primaries(): number[] {
     return this.scenario.world.members.filter(({ life }) => life?.standing?.primary).map(({ id }) => id);
   }
@@ -51,6 +59,7 @@ class Site {
     return this.node(id).life?.brain.stored ?? assert.fail(`node ${id} does not run`);
   }
 
+  /** The voters in the configuration of a node, as ID:VOTES: "1:1 2:1". */
   voters(id: number): string | undefined {
     return votersText(this.backup(id).cib);
   }
@@ -63,6 +72,7 @@ class Site {
     return this.scenario.pass(state === "on" ? SETTLE_MS : 10_000);
   }
 
+  /** Stops the node cleanly, and then powers it off. */
   async stop(id: number): Promise<void> {
     this.node(id).life?.input({ type: "shutdown" });
     await this.scenario.pass(SETTLE_MS);
@@ -78,6 +88,7 @@ class Site {
     return this.power("on", ...ids);
   }
 
+  /** Confirms on node `id` that the `lost` nodes are off. */
   async confirm(id: number, lost: readonly number[]): Promise<void> {
     for (const { name } of lost.map((other) => this.node(other))) {
       const request = {
@@ -91,12 +102,14 @@ class Site {
     }
   }
 
+  /** Confirms that the `lost` nodes are off, and then accepts data loss on node `id`. */
   async recover(id: number, lost: readonly number[] = []): Promise<void> {
     await this.confirm(id, lost);
     this.node(id).life?.input({ type: "start-override" });
     await this.scenario.pass(10_000);
   }
 
+  /** Sets the register through node `id`, and asserts that the change is acknowledged. */
   async write(id: number, value: number): Promise<void> {
     const { life } = this.node(id);
     const why = `value-${value}`;
@@ -107,12 +120,13 @@ class Site {
   }
 }
 
-/** The backup has the value 1, and the cluster has gone on to 2. */
+/** A running cluster whose register has the value 2, and a backup in which it has the value 1. */
 async function cluster(nodes: number, setup: ScenarioOptions["setup"] = { quorum: "majority", fencing: "none" }) {
   const scenario = new Scenario({
     seed: 0,
     nodes,
     setup: { backend: "datagrams", ...setup },
+    // Nothing restarts or powers on by itself.
     turn: (dials) => ({ ...dials, restartMs: 1e9, powerOnMs: 1e9 }),
   });
   const site = new Site(await scenario.found());
@@ -197,7 +211,9 @@ test("a node that is only behind a recovery loses nothing", async () => {
   assert.deepEqual([site.registers, site.discards], [[3, 3], []]);
 });
 
-/** Both nodes were recovered. n2 runs, and n1 has just returned. */
+/**
+ * Two nodes that were recovered separately: n1 has written 3, and n2 has written 4. n2 runs, and n1 has just returned.
+ */
 async function rivalPair(): Promise<Site> {
   const { site } = await cluster(2);
   await site.power("off", 1, 2);
@@ -259,11 +275,13 @@ test("a recovered node is the only voter, restarts alone, and wins against the o
 
 test("an accepted loss does not decide a later failure, and lapses", async () => {
   const { site } = await cluster(3);
+  // The loss is accepted before the failure.
   await site.recover(1);
   await site.power("off", 2, 3);
   await site.confirm(1, [2, 3]);
   assert.deepEqual(site.primaries, []);
 
+  // The acceptance expires before the confirmation.
   await site.power("off", 1);
   await site.power("on", 1);
   await site.recover(1);
@@ -325,6 +343,7 @@ test("a backup that is restored twice gives two eras, and the late node waits un
 test("a founding resumes after a power cut between two adoptions", async () => {
   const { site, backup } = await cluster(3);
   await site.power("off", 1, 2, 3);
+  // Cut the power of n2 as soon as the first node writes that it adopts the new primary view.
   site.onObservation = (seen) => {
     if (seen.seen !== "persisting" || !seen.records.some(({ record }) => record === "adopt")) return;
     site.onObservation = () => {};

@@ -12,7 +12,7 @@ import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import { World } from "./world.ts";
 
-/** A cluster in which nothing happens by itself. */
+/** A cluster in which nothing happens by itself. `turn` overrides parameters of the simulation (dials.ts). */
 async function runningCluster(nodes: number, quorum: Setup["quorum"], turn: (dials: Dials) => Dials): Promise<World> {
   const random = new Random("restart");
   const drawn = withoutFaults(reduced(drawDials(random, nodes, { ...PLAIN_SETUP, quorum })));
@@ -33,6 +33,7 @@ test("one of two nodes restarts while the other still waits for the arbiter", as
     await passTime(world, world.nowMs + 30_000);
   }
   assert.deepEqual(world.violations, []);
+  // Each of the two nodes has started once, and restarted twice.
   assert.equal(world.counts.starts, 6);
 });
 
@@ -40,7 +41,8 @@ test("a node that is asked to stop while it counts as lost stops once it is admi
   const world = await runningCluster(2, "arbiter", (dials) => ({ ...dials, calm: false, restartMs: 1 }));
   const [first, second] = world.members;
   assert.ok(first !== undefined && second !== undefined);
-  // Its next incarnation is a member, but waits for a fence that fails.
+  // The second node's process is killed, and leaves programs that no signal ends. Its next incarnation is a member, but
+  // waits for a fence, and the fence device fails.
   world.devices.failing = true;
   second.agents.hasHungPrograms = true;
   second.processEnds(false, "killed");

@@ -6,7 +6,7 @@ import { Scenario, type ScenarioOptions } from "./scenario.ts";
 
 /** Long enough for the fenced node to restart and fence the other, if it were to do so. */
 const SPLIT_MS = 45_000;
-/** The services have moved, and the two nodes have swapped their turns. */
+/** Long enough for the services to move, and for the head start in a fence race to pass to their node. */
 const SETTLED_MS = 20_000;
 
 const TWO_NODES = { quorum: "twoNode", fencing: "power" } as const;

@@ -1,5 +1,8 @@
-// Tests the unfenced mode: scenarios without other faults, and seeds with all of them. For more seeds: npm run sim --
-// --fencing none
+// Tests the unfenced mode, in which a cluster runs without fencing: first scripted scenarios, then seeds with random
+// faults. For more seeds, run `npm run sim -- --fencing none`.
+//
+// Tests write numbered values to a register, which is a cluster property. The value that a node ends up with shows
+// whose configuration has won. `life` is the Systole process of a node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,6 +27,7 @@ async function running(seed: number, nodes: number) {
     quorum: "majority",
     fencing: "none",
   });
+  // 1e9 ms means never: only the test changes the configuration, restarts a node or powers it on.
   const dials = { ...withoutFaults(reduced(drawn)), calm: false, changeIntervalMs: 1e9, operationIntervalMs: 1e9 };
   const world = new World(random, { ...dials, restartMs: 1e9, powerOnMs: 1e9 }, allLayers, new Trace(undefined), {});
   const seen: Observation[] = [];
@@ -40,21 +44,26 @@ async function running(seed: number, nodes: number) {
   await settle();
 
   const services = singleResources(dials);
-  const hostsOf = (service: string) => world.members.filter((one) => one.state(service) === "running");
+  const hostsOf = (service: string) => world.members.filter((member) => member.state(service) === "running");
   return {
     world,
     seen,
     settle,
     node,
+    /** The distinct numbers of nodes on which a service runs: [1] if each service runs exactly once. */
     copies: () => [...new Set(services.map((service) => hostsOf(service).length))],
     registers: () => world.members.map(({ life }) => life?.cib && readRegisters(life.cib)[0]),
+    /** The nodes that have reported discarded changes. */
     discarders: () =>
-      seen.flatMap((one) => (one.seen === "event" && one.event.code === "changes-discarded" ? one.node.name : [])),
+      seen.flatMap((entry) =>
+        entry.seen === "event" && entry.event.code === "changes-discarded" ? entry.node.name : [],
+      ),
+    /** Sets the register through node `id`. Returns the outcome, or the code of the refusal. */
     async write(id: number, value: number, options: { readonly acceptLoss?: true } = {}) {
       const edits = [{ edit: "put", parent: REGISTER_PATH, element: registerElement(0, value) } as const];
       node(id).life?.input({ type: "change", request: { id: `w${value}`, who: "test", why: "", edits, ...options } });
       await passTime(world, world.nowMs + 1_000);
-      const answer = seen.findLast((one) => one.seen === "change-answered" && one.requestId === `w${value}`);
+      const answer = seen.findLast((entry) => entry.seen === "change-answered" && entry.requestId === `w${value}`);
       return answer?.seen === "change-answered" ? codeOf(answer.outcome) : undefined;
     },
   };
@@ -91,7 +100,7 @@ test("each side of a partition runs the services, and afterwards one instance st
     // With three nodes, a service may move to the one that had no instance.
     const starts = seen
       .slice(before)
-      .flatMap((one) => (one.seen === "agent-call" && one.call.verb === "start" ? one.resource : []));
+      .flatMap((entry) => (entry.seen === "agent-call" && entry.call.verb === "start" ? entry.resource : []));
     if (world.members.length === 2) assert.deepEqual(starts, [], `seed ${seed}`);
     assert.deepEqual(world.violations, []);
   }
@@ -110,6 +119,7 @@ test("a lone node changes the configuration only if loss is accepted, and its pe
   assert.deepEqual(discarders(), []);
 });
 
+// `writers`: the nodes that write the values 1, 2, and so on. `winner`: the value that stays.
 for (const { writers, winner, loser } of [
   { writers: [2, 1], winner: 2, loser: "n2" },
   { writers: [1, 2, 2], winner: 3, loser: "n1" },
@@ -157,6 +167,7 @@ test("a node that has started alone needs a recovery as well as a confirmation, 
   assert.equal(await write(1, 1), "no-quorum");
   assert.match(node(1).life?.standing?.reason ?? "", /systole cib recover --accept-loss/);
 
+  // The effect of `systole cib recover --accept-loss`.
   node(1).life?.input({ type: "start-override" });
   await settle();
   assert.equal(await write(1, 2), "done");
@@ -172,7 +183,7 @@ test("a lone node cannot vote itself into a primary view", async () => {
   const edits = [{ edit: "put", parent, element: pair } as const];
   node(1).life?.input({ type: "change", request: { id: "votes", who: "test", why: "", edits, acceptLoss: true } });
   await passTime(world, world.nowMs + 1_000);
-  const answer = seen.findLast((one) => one.seen === "change-answered");
+  const answer = seen.findLast((entry) => entry.seen === "change-answered");
   assert.equal(answer && codeOf(answer.outcome), "unfenced-mode");
 });
 

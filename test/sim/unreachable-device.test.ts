@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Scenario } from "./scenario.ts";
 
+/** The kind of fencing, and how the coordinator's calls of the device fail. */
 const CASES = [
   ["power", "timeout"],
   ["storage", "error"],
@@ -17,6 +18,7 @@ for (const [fencing, failure] of CASES) {
     const { members, devices, slots } = scenario.world;
     const coordinator = members.find(({ id, life }) => life?.standing?.coordinator === id);
     const others = members.filter((node) => node !== coordinator);
+    // The target must run a service, so that a failover is needed.
     const target = others.find((node) => !scenario.runsAllOn(members.filter((member) => member !== node)));
     assert.ok(coordinator && target);
 

@@ -1,5 +1,6 @@
-// The kit and the sandbox give a plugin the same globals, built-ins and algorithms. One survey runs in both, on the
-// Node.js of each stage of CI.
+// Tests that the conformance kit, which runs in Node.js, gives a plugin the same globals, built-ins and algorithms as
+// the sandbox. The plugin survey.mjs lists what it finds, and runs in both. Each stage of CI repeats this with its
+// version of Node.js.
 
 import assert from "node:assert/strict";
 import { getCiphers, getCurves, getHashes } from "node:crypto";
@@ -17,7 +18,7 @@ import { IS_QUICK } from "../../runs.ts";
 /** What docs/reference/conformance-kit.md says that the kit lacks on Node.js 20. */
 const LACKING = "Float16Array" in globalThis ? /^$/ : /Float16|^JSON\.(isR|r)awJSON$/;
 
-/** Their keys take long to generate. */
+/** Algorithms whose keys take long to generate. A quick run leaves them out. */
 const SLOW = IS_QUICK ? { types: [], algorithms: [] } : { types: ["dsa"], algorithms: ["SLH-DSA-SHA2-128f"] };
 
 const CANDIDATES = {
@@ -54,6 +55,7 @@ function partOf(survey: unknown, name: string): string[] {
   return lines.filter((line) => !LACKING.test(line));
 }
 
+// Each part of the survey, with the number of lines that it must at least have.
 for (const [name, minimum] of Object.entries({
   globals: 90,
   builtIns: 900,

@@ -1,4 +1,10 @@
-// Data that an administrator has promoted, started or restored: what it does to an election, and when it is adopted.
+// Tests the PostgreSQL agent with data that an administrator has promoted, started or restored: its effect on an
+// election, and when it is adopted.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. A context with the interval 0 makes a
+// monitor a probe. The record's `rival` is a node that may have unknown writes, and stops elections.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -104,6 +110,7 @@ test("a probe outside maintenance adopts nothing", async () => {
   assert.deepEqual([server.stored().primary, server.stored().rival], ["node2", "node1"]);
 });
 
+// Each row: the title, the state and the time in the control file, whether there is a backup_label, and the rival.
 for (const [what, state, written, label, rival] of [
   ["a base backup", "in production", AFTER_RESTORE, true, undefined],
   ["a copy of a primary that was shut down", "shut down", BEFORE_RESTORE, false, undefined],
@@ -115,6 +122,7 @@ for (const [what, state, written, label, rival] of [
     await spec.start(server.context());
     assert.equal(await isEligible(server), true);
 
+    // The agent remembers the control file's inode and time of creation. A restore gives it another inode.
     assert.equal(await server.context().state.get("control-file"), "12:34");
     server.world.server.inodes.set("/data/global/pg_control", "13");
     if (label) server.world.files.set("/data/backup_label", "");

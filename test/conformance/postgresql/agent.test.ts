@@ -1,4 +1,9 @@
-// The steps of the PostgreSQL agent that keep data safe, and whose absence a healthy cluster would not show.
+// Tests the steps of the PostgreSQL agent that keep data safe, and whose absence a healthy cluster would not show.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. While the agent keeps the server down,
+// it runs `sleep` in its place.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -145,7 +150,8 @@ test("a standby keeps following a primary whose node has left with its services 
   changeReading({ isStreaming: true });
   const settings = world.files.get("/data/postgresql.auto.conf");
   world.others.set("node2", new Map());
-  const nodes = async () => (await context().cluster.nodes()).map((one) => ({ ...one, online: one.name !== "node2" }));
+  const nodes = async () =>
+    (await context().cluster.nodes()).map((node) => ({ ...node, online: node.name !== "node2" }));
   await spec.monitor({ ...context(), cluster: { ...context().cluster, nodes } });
   assert.deepEqual([world.files.get("/data/postgresql.auto.conf"), stored().inSync], [settings, []]);
 });
@@ -174,6 +180,7 @@ test("a clean stop of the primary records the end of its WAL", async () => {
   const stdout = `Database cluster state: shut down\nLatest checkpoint location: 0/400\nLatest checkpoint's TimeLineID: 2\n`;
   answers.set("pg_controldata", { stdout });
   await spec.stop(context());
+  // The floor lies just after the start of the last checkpoint, at 0x400.
   assert.deepEqual([stored().isClosed, stored().floor], [true, 0x401]);
 });
 
@@ -195,6 +202,9 @@ test("a shutdown ends before the stop times out, and after killAfter the node de
 });
 
 test("a primary that refuses or keeps the agent waiting is degraded; a frozen or crashed one fails, and is killed soon", async () => {
+  // `psql` and `ping` are the exit codes of psql and pg_isready (1: rejects connections, 2: no response).
+  // `isScheduled`: the server's process still gets CPU time. Returns the state (undefined if failed), whether it is
+  // degraded, and whether the stop has a short grace period.
   const outcome = async (psql: number, ping: number, isScheduled: boolean) => {
     const { world, answers, stops, context, monitor, promote } = instance();
     await promote();
@@ -244,6 +254,7 @@ test("a standby that refuses the agent is degraded, and is not promoted", async 
   answers.set("'isPrimary'", { code: 2 });
   assert.deepEqual(
     [(await monitor()).detail, world.promotionScores.slice(-2)],
+    // The promotion score falls from 100 to "never".
     ["refuses the agent", [100, -1_000_000]],
   );
 });

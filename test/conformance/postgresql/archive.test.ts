@@ -1,4 +1,9 @@
 // How the PostgreSQL agent hands the WAL that is not archived yet from one primary to the next.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. The "backlog" is the WAL that a primary
+// has yet to archive.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,6 +26,7 @@ async function successor(record: Partial<ReplicationRecord> = {}) {
   const standby = instance(record);
   const { world, context, addPeer, monitor, changeReading } = standby;
   for (const number of [1, 2, 3, 4, 5]) world.files.set(`/data/pg_wal/${segment(number)}`, "");
+  // The files that wait for the archiver.
   const queue = () => [...world.files.keys()].flatMap((path) => /status\/(.*)\.ready$/.exec(path)?.[1] ?? []).sort();
   /** Runs a monitor after the archiver has taken these files, and has then failed on one. */
   const archive = async (files: readonly string[], failing?: string) => {
@@ -31,6 +37,7 @@ async function successor(record: Partial<ReplicationRecord> = {}) {
     });
     return await monitor();
   };
+  // The offset at which the backlog begins, as this node tells the others.
   const published = () => JSON.parse(world.attributes.get("replication-resource1") ?? "").backlog.offset;
 
   addPeer("node2", "promoted", { lags: [], backlog: BACKLOG });

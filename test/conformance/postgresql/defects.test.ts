@@ -1,4 +1,8 @@
-// The promotion scores of a damaged standby, and of a sound one beside it.
+// Tests the promotion scores of a PostgreSQL standby with damaged data files, and of a sound standby beside it.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +12,10 @@ import { instance, spec } from "./instance.ts";
 const DAMAGE = "/data/base/1/2\n";
 const at = (offset: number) => ({ term: 1, position: { database: "7", history: "00000001", offset } });
 
-/** node1 has scanned its data while it followed node2. */
+/**
+ * node1 after it has scanned its data while it followed node2. The scan is the command with `-regextype`, and prints
+ * the damaged files.
+ */
 async function scannedStandby(damagedFiles: string) {
   const standby = instance({ inSync: ["node1", "node3"] });
   standby.addPeer("node2", "promoted");

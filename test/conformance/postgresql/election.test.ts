@@ -24,9 +24,11 @@ const application = defineResourceAgent({
   stop: ({ daemon }) => daemon.stop(),
 });
 
+/** The fake machine of one server. `beforeProgram` runs before each command of the agent. */
 function scriptedCopy(beforeProgram: () => void) {
   const fake = postgresWorld();
   const script: { condition: Condition } = { condition: "sound" };
+  // By an option that identifies the command: the listening sockets, and the damaged files that a scan finds.
   const outputs = () =>
     Object.entries({
       "-Hltnp": "LISTEN 0 200 127.0.0.1:5432 0.0.0.0:*\n",
@@ -72,7 +74,7 @@ async function replicating(t: TestContext, conditions: readonly Condition[], par
   const copies = new Map<string, Copy>();
   const world = () => {
     const copy: Copy = scriptedCopy(() => {
-      // A world is not told its node.
+      // The fake machine is not told its node, so read the name from the settings that the agent has written.
       const [, standby] = /application_name=(\w+)/.exec(copy.files.get("/data/postgresql.auto.conf") ?? "") ?? [];
       if (standby !== undefined || copy.server.timeline > 1) copies.set(standby ?? "n1", copy);
       copy.condition = conditions[["n2", "n3"].indexOf(standby ?? "")] ?? "sound";
@@ -100,6 +102,9 @@ async function replicating(t: TestContext, conditions: readonly Condition[], par
   return { cluster, copyOn, run, primaries };
 }
 
+/**
+ * The title, the condition and the offset of n2, the expected successor, and parameters. n3 is sound, at offset 500.
+ */
 const FAILOVERS = [
   ["a sound replica fetches the last writes from a damaged one", "damaged", 900, "n3", {}],
   ["it also does with synchronous replication", "damaged", 900, "n3", { synchronous: "on" }],
@@ -126,6 +131,10 @@ test("a damaged replica is promoted after a wait if the sound one cannot catch u
   assert.deepEqual(primaries, ["n1", "n2"], cluster.log.join("\n"));
 });
 
+/**
+ * The application beside the primary keeps crashing. Each row has the title, the condition of n2, whether n2 has
+ * stopped receiving, and the expected sequence of primaries.
+ */
 const CRASH_LOOPS = [
   ["moves to a sound replica", "sound", false, ["n1", "n2"]],
   ["does not move to a damaged replica", "damaged", false, ["n1"]],

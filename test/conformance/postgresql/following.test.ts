@@ -1,4 +1,9 @@
-// When a standby connects to its primary, and what becomes of data that differs from the primary's.
+// Tests when a PostgreSQL standby connects to its primary, and what becomes of data that differs from the primary's.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. `forks` is a timeline history file,
+// with offsets in hexadecimal: "1\t0/190" ends timeline 1 at 400.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +34,10 @@ function standbyOf(record: Parameters<typeof instance>[0], upstream = {}, notice
 
 const isConnected = ({ world }: Standby) => /host=node2/.test(world.files.get("/data/postgresql.auto.conf") ?? "");
 
-/** A copy keeps the old directory; a rewind does not. */
+/**
+ * Starts the standby, and returns what it does with its data: "rewound" by pg_rewind, "kept" aside and replaced by a
+ * new copy, "follows" the primary as it is, or "waits".
+ */
 async function outcomeOf(standby: Standby) {
   await spec.start(standby.context());
   await standby.monitor();
@@ -39,6 +47,7 @@ async function outcomeOf(standby: Standby) {
 }
 
 const LATER = { history: "00000003", forks: "1\t0/190\n2\t0/300" };
+/** What node1 was, changes to the record, changes to `UPSTREAM`, and the expected outcome. */
 const SITUATIONS = [
   ["the primary of an automatic failover", FAILOVER, {}, "rewound"],
   [
@@ -248,6 +257,8 @@ test("with preferred, commits wait while a standby keeps receiving, however far 
   addPeer("node2", "running");
 
   let report = {};
+  // Runs a monitor with the primary at `offset` and its standby at `received`. Returns whether commits wait, and `acks`
+  // and `inSync` of the record.
   const measure = async (offset: number, received: number) => {
     advanceClock(10);
     const waits = () => /ANY 1/.test(world.files.get("/data/postgresql.auto.conf") ?? "");

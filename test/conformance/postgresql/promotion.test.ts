@@ -1,4 +1,9 @@
 // How the PostgreSQL agent promotes a standby, and resumes a primary that has stopped cleanly.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. While the agent keeps the server down,
+// it runs `sleep` in its place. A cleanly stopped primary that awaits its promotion in this way "rests".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,6 +11,7 @@ import { exampleNotification } from "systole/sdk/testing";
 import type { ReplicationRecord } from "../../../plugins/agents/shared/replication/record.ts";
 import { instance, spec } from "./instance.ts";
 
+/** The promotion score of a copy that must not be promoted. */
 const NEVER = -1_000_000;
 /** node2 began timeline 2 at the end of node1's WAL, and was lost. */
 const LOST = { history: "00000002", parent: { history: "00000001", offset: 500 } };
@@ -22,6 +28,7 @@ test("a standby starts without a recovery target, and one that has a target is r
 });
 
 test("a standby is not promoted if a whole record that it has received cannot be replayed", async () => {
+  // Returns the record's primary and floor, and the node's promotion score.
   const promotedWith = async (offset: number) => {
     const { world, monitor, promote, stored, changeReading } = instance();
     changeReading({ applied: 400, offset });

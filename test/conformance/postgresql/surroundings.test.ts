@@ -1,4 +1,9 @@
-// What surrounds a PostgreSQL server: its disks, its clients and its installation.
+// Tests the PostgreSQL agent with what surrounds its server: disks, clients and the installation.
+//
+// `instance(record)` is the agent on node1 with a scripted server (instance.ts): a standby of node2, at offset 500 of
+// timeline 1. `answers` overrides each command that contains a text, `changeReading` changes what the server reports,
+// `ran` lists the matching commands, and `stored` reads the replication record. While the agent keeps the server down,
+// it runs `sleep` in its place. A promotion score of -1,000,000 means never.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -128,6 +133,7 @@ test("no failover is promised to a standby that listens only on loopback", async
 test("a primary is degraded without a free connection, or without a listener on its virtual IP", async () => {
   const { answers, promote, context, changeReading } = instance();
   await promote();
+  // Returns why the primary is degraded, or "". `bound` is where it really listens, and it admits 97 clients.
   const problem = async (listenAddresses: string, bound: string, clients: number, virtualIps = ["192.0.2.10"]) => {
     changeReading({ listenAddresses, clients });
     answers.set("ss -Hltn", { stdout: `LISTEN 0 200 ${bound}:5432 0.0.0.0:*\n` });

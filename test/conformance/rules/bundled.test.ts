@@ -1,5 +1,6 @@
-// Plugins that use the standard APIs, through the real bundler: the rules judge them as they judge `ctx.run` and
-// `ctx.fetch`.
+// Tests the conformance kits with plugins that use zx, `fetch` and Node's modules, and go through the real bundler. The
+// rules must judge them as they judge `ctx.run` and `ctx.fetch`. The parameter `mistake` switches on a bug in the
+// plugins of bundled/.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

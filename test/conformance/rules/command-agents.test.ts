@@ -1,5 +1,8 @@
-// Agents that run commands, each correct except for one replaced function: the kit must name each bug, and accept each
-// harmless variant.
+// Tests the conformance kit with agents that run commands. Each case is the `CORRECT` agent with some functions
+// replaced: the kit must name each bug, and accept each harmless variant.
+//
+// A case names in `broken` the rule that it must violate. A case without it must pass. `unchecked` names a rule that
+// the kit cannot check in that world (fake machine).
 
 import { describe, test } from "node:test";
 import { AgentError, defineResourceAgent, type ResourceState, type RunResult, Type } from "systole/sdk";
@@ -53,10 +56,10 @@ function machine(): TruthfulService {
   };
 }
 
-/** The environment as a test written for the earlier kit provides it. */
+/** The same machine without the hooks `state`, `kill` and `hang`, which a plugin's author need not provide. */
 const plainWorld = () => machine().world;
 
-/** One service, whatever its name. */
+/** A machine that has only one service, whatever name a command gives. */
 function singleWorld() {
   let name: string | undefined;
   const ctl: ScriptedRun = ([verb, given]) => {
@@ -319,9 +322,9 @@ for (const [style, sh] of Object.entries(COMMAND_STYLES)) {
     attempt: (line: string) => sh(ctx, line, "nothrow"),
   });
   describe(`with ${style}, an agent that`, () => {
-    for (const [title, one] of GROUPS.flatMap((cases) => casesFor(style, cases)))
-      test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
-        const { monitor, start, stop } = { ...CORRECT, ...one };
+    for (const [title, variant] of GROUPS.flatMap((cases) => casesFor(style, cases)))
+      test(`${title} ${variant.broken === undefined ? "passes" : `breaks ${variant.broken}`}`, async () => {
+        const { monitor, start, stop } = { ...CORRECT, ...variant };
         const agent = defineResourceAgent({
           name: "case",
           summary: title,
@@ -333,8 +336,8 @@ for (const [style, sh] of Object.entries(COMMAND_STYLES)) {
           stop: async (ctx) => void (await stop(tools(ctx))),
         });
         expectReport(
-          await conformResourceAgent(agent, { parameters: { name: "web" }, world: machine, ...one.setup }),
-          one,
+          await conformResourceAgent(agent, { parameters: { name: "web" }, world: machine, ...variant.setup }),
+          variant,
         );
       });
   });

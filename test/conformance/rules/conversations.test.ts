@@ -1,5 +1,8 @@
-// Faults within a conversation: the kits catch each bug in edition 2, only warn of it in edition 1, and pass no rule
-// whose fault the plugin has not parsed.
+// Tests the conformance kits' rules for faults in the middle of an exchange with a device or server, such as an error
+// reply. The kits catch each bug in edition 2 of the rules, and only warn of it in edition 1.
+//
+// A rule's verdict is "kept" (passed), "broken" or "unchecked". It stays unchecked if the plugin has not parsed the
+// faulty reply.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -72,7 +75,10 @@ interface Driver {
   readonly edition?: number;
 }
 
-/** The device answers "OUTLET [POWER]" with the outlet's power. */
+/**
+ * Runs the kit on a fence driver built from these parts. Its fake device answers "OUTLET [POWER]" with the outlet's
+ * power.
+ */
 async function conform({
   ask,
   format = (power) => `state ${power}\n`,
@@ -114,6 +120,7 @@ async function conform({
 
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "tells-refusals"];
 
+/** A buggy parser: it reads an error reply as "off". */
 function errorIsOff(reply: string): Power {
   return /^(ERR DATA|state off)/.test(reply) ? "off" : reply.includes(" on") ? "on" : "unknown";
 }
@@ -214,7 +221,7 @@ test("a sink must not lose an alert after its login, or skip its retry", async (
   for (const report of [careless, hasty]) assert.deepEqual(brokenIn(report), ["undelivered-is-no-success"]);
 });
 
-/** A PUT to /TAG is conditional, and one to /any is not. */
+/** A register server for an arbiter. A PUT to /TAG is conditional, and a PUT to /any is not. */
 function register() {
   let tag = 0;
   let text = "";

@@ -1,4 +1,5 @@
-// The kits refuse no correct plugin, whatever its style.
+// Tests that the conformance kits refuse no correct plugin, whatever its style. A "world" is the fake machine in which
+// a kit runs the plugin.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,6 +26,7 @@ const edition = 3;
 const account = { api: API, key: KEY };
 const parameters = { ...account, address: ADDRESS };
 
+/** Asserts that no rule is violated, and that these rules were really checked. */
 function expectPassed(report: ConformanceReport, ...rules: readonly string[]): void {
   assert.deepEqual(findingsIn(report), []);
   for (const rule of rules)

@@ -1,5 +1,7 @@
-// Agents with a daemon, each a correct one with one function replaced: hung servers, siblings, and primaries that were
-// killed.
+// Tests the conformance kit's rules for agents with a daemon: hung servers, other instances on the same machine, and
+// primaries that were killed. Each case is a correct agent with one function replaced.
+//
+// A case names in `broken` the rule that it must violate. A case without it must pass.
 
 import { describe, test } from "node:test";
 import { defineResourceAgent, type ResourceState, Type } from "systole/sdk";
@@ -50,7 +52,7 @@ const runs = async (ctx: Tools) => (await monitor(ctx)) === "running";
 const ignore = () => undefined;
 
 /** Runs `work` while the server is up, and then stops the daemon. */
-function first(work: Work): Work {
+function stopAfter(work: Work): Work {
   return async (ctx, ask) => {
     if (await runs(ctx)) await work(ctx, ask);
     await ctx.daemon.stop();
@@ -60,23 +62,23 @@ function first(work: Work): Work {
 const BY_HTTP: Record<string, Case> = {
   "drains without a timeout": {
     broken: "stops-a-hung-service",
-    stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`).catch(ignore)),
+    stop: stopAfter((ctx, ask) => ask(ctx, `${SERVER}/drain`).catch(ignore)),
   },
   "fails when draining times out": {
     broken: "stops-a-hung-service",
-    stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 })),
+    stop: stopAfter((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 })),
   },
   "drains for longer than its timeout": {
     broken: "stops-a-hung-service",
-    stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 30_000 }).catch(ignore)),
+    stop: stopAfter((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 30_000 }).catch(ignore)),
   },
   "drains with a timeout": {
-    stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 }).catch(ignore)),
+    stop: stopAfter((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 }).catch(ignore)),
   },
   "asks the server to quit, and then kills it": {
-    stop: first((ctx, ask) => ask(ctx, `${SERVER}/quit`, { method: "POST", timeoutMs: 2_000 }).catch(ignore)),
+    stop: stopAfter((ctx, ask) => ask(ctx, `${SERVER}/quit`, { method: "POST", timeoutMs: 2_000 }).catch(ignore)),
   },
-  "needs another server to answer": { stop: first((ctx, ask) => ask(ctx, "http://device/deregister")) },
+  "needs another server to answer": { stop: stopAfter((ctx, ask) => ask(ctx, "http://device/deregister")) },
 };
 
 const OTHERWISE: Record<string, Case> = {
@@ -89,26 +91,26 @@ const OTHERWISE: Record<string, Case> = {
   },
   "waits for a reply over TCP": {
     broken: "stops-a-hung-service",
-    stop: first(async ({ tcp }) => {
+    stop: stopAfter(async ({ tcp }) => {
       const socket = await tcp.connect({ host: "127.0.0.1", port: 6379 });
       await socket.write(BYTES).then(() => socket.read());
     }),
   },
   "waits a while for a reply over TCP": {
-    stop: first(async ({ tcp, sleep }) => {
+    stop: stopAfter(async ({ tcp, sleep }) => {
       const socket = await tcp.connect({ host: "127.0.0.1", port: 6379 });
       await Promise.race([socket.write(BYTES).then(() => socket.read()), sleep(3_000)]);
     }),
   },
   "waits for another server on a Unix socket": {
-    stop: first(async ({ unix }) => {
+    stop: stopAfter(async ({ unix }) => {
       const socket = await unix.connect("/run/engine.sock");
       await socket.write(BYTES).then(() => socket.read());
     }),
   },
   "waits for ever after a command that asks the server to quit": {
     broken: "stops-a-hung-service",
-    stop: first(async (ctx) => {
+    stop: stopAfter(async (ctx) => {
       for (await ctx.run("ctl", ["quit"]); await runs(ctx); ) await ctx.sleep(1_000);
     }),
   },
@@ -136,10 +138,10 @@ const titleOf = (title: string, { broken }: Expectation) =>
 
 for (const [style, ask] of Object.entries(HTTP_STYLES)) {
   describe(`with ${style}, an agent that`, () => {
-    for (const [title, one] of Object.entries(style === "ctx.fetch" ? { ...BY_HTTP, ...OTHERWISE } : BY_HTTP))
-      test(titleOf(title, one), async () => {
-        const agent = defineResourceAgent({ ...BASE, stop: async (ctx) => void (await one.stop?.(ctx, ask)) });
-        expectReport(await conformResourceAgent(agent, { world: machine }), one);
+    for (const [title, variant] of Object.entries(style === "ctx.fetch" ? { ...BY_HTTP, ...OTHERWISE } : BY_HTTP))
+      test(titleOf(title, variant), async () => {
+        const agent = defineResourceAgent({ ...BASE, stop: async (ctx) => void (await variant.stop?.(ctx, ask)) });
+        expectReport(await conformResourceAgent(agent, { world: machine }), variant);
       });
   });
 }
@@ -162,18 +164,19 @@ const RESETS: Record<string, Expectation & { readonly when: "start" | "stop" | "
 };
 
 for (const [where, store] of Object.entries(STORES)) {
-  for (const [title, one] of Object.entries(RESETS)) {
-    test(titleOf(`an agent that resets the role in ${where} ${title}`, one), async () => {
+  for (const [title, variant] of Object.entries(RESETS)) {
+    test(titleOf(`an agent that resets the role in ${where} ${title}`, variant), async () => {
       const agent = defineResourceAgent({
         ...BASE,
         monitor: async (ctx) =>
           (await runs(ctx)) && (await store.get(ctx)) === "primary" ? "promoted" : await monitor(ctx),
         async start(ctx) {
-          if (one.when === "start" && !(await runs(ctx))) await store.set(ctx, "replica");
+          if (variant.when === "start" && !(await runs(ctx))) await store.set(ctx, "replica");
           await BASE.start(ctx);
         },
         async stop(ctx) {
-          if (one.when === "stop" || (one.when !== "start" && (await runs(ctx)))) await store.set(ctx, "replica");
+          if (variant.when === "stop" || (variant.when !== "start" && (await runs(ctx))))
+            await store.set(ctx, "replica");
           await ctx.daemon.stop();
         },
         promotion: {
@@ -184,7 +187,7 @@ for (const [where, store] of Object.entries(STORES)) {
           demote: (ctx) => store.set(ctx, "replica"),
         },
       });
-      expectReport(await conformResourceAgent(agent), one);
+      expectReport(await conformResourceAgent(agent), variant);
     });
   }
 }

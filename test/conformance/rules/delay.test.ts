@@ -1,4 +1,4 @@
-// Fence devices that switch with a delay, or serve one session at a time.
+// Tests the conformance kit with fence devices that switch with a delay, or serve one session at a time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,10 @@ import { Outlets } from "../../../runtime/testing/devices/outlets.ts";
 const ORIGIN = "http://switch.example.net";
 
 interface Case {
-  /** `memory`: it answers "off" once after its own command. */
+  /**
+   * What the driver reports: the actual power, the power that was last requested, or from memory its own last command,
+   * once.
+   */
   readonly reads: "actual" | "desired" | "memory";
   readonly delayMs: number;
   readonly settleTime?: string;
@@ -55,6 +58,7 @@ function conform({ reads, delayMs, settleTime = "0s" }: Case, edition = 3) {
   return conformFenceDevice(driver, { edition, world: () => device(delayMs) });
 }
 
+/** Each driver, with the first rule that it violates. */
 const CASES: readonly (readonly [Case, string | undefined])[] = [
   [{ reads: "actual", delayMs: 45_000 }, undefined],
   [{ reads: "desired", delayMs: 2_000 }, "off-is-true"],

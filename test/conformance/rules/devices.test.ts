@@ -1,5 +1,7 @@
-// Fence drivers over HTTP, commands and TCP, each correct except for one replaced function: the kit must name each bug,
-// and accept each harmless variant.
+// Tests the conformance kit with fence drivers over HTTP, commands and TCP. Each case is a correct driver with one
+// function replaced: the kit must name each bug, and accept each harmless variant.
+//
+// A case names in `broken` the rule that it must violate. A case without it must pass.
 
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
@@ -70,9 +72,9 @@ function testAll<Tools>(
   cases: Record<string, Case<Tools>>,
 ): void {
   describe(`with ${style}, a driver that`, () => {
-    for (const [title, one] of casesFor<Case<Tools>>(style, { "is correct": {}, ...cases }))
-      test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
-        const { power, setPower, check } = { ...correct, ...one };
+    for (const [title, variant] of casesFor<Case<Tools>>(style, { "is correct": {}, ...cases }))
+      test(`${title} ${variant.broken === undefined ? "passes" : `breaks ${variant.broken}`}`, async () => {
+        const { power, setPower, check } = { ...correct, ...variant };
         const device = defineFenceDevice({
           name: "case",
           summary: title,
@@ -83,9 +85,9 @@ function testAll<Tools>(
           setPower: async (target, want, ctx) => void (await setPower(target, want, tools(ctx))),
           ...(check && { check: (ctx: Ctx) => check(tools(ctx)) }),
         });
-        // The bugs here fail in every edition, and the harmless variants pass in the latest.
-        const edition = one.broken === undefined ? 2 : 1;
-        expectReport(await conformFenceDevice(device, { edition, world: () => hypervisor(one.isSimple) }), one);
+        // A bug must fail even in edition 1 of the rules, and a harmless variant must pass the stricter edition 2.
+        const edition = variant.broken === undefined ? 2 : 1;
+        expectReport(await conformFenceDevice(device, { edition, world: () => hypervisor(variant.isSimple) }), variant);
       });
   });
 }
@@ -117,7 +119,7 @@ const REST = {
   setPower: (target: string, want: string, rest: Rest) => text(rest, `/vms/${target}`, { method: "POST", body: want }),
 };
 
-/** "off" for the statuses that `isOff` accepts. */
+/** A buggy driver that reports "off" for the HTTP statuses that `isOff` accepts. */
 function offFor(isOff: (status: number) => boolean): Case<Rest> {
   return {
     broken: "error-is-not-off",

@@ -1,4 +1,7 @@
-// The verdicts on a fence driver's `identity`.
+// Tests the conformance kit's rule that a fence driver's `identity` returns the UUID that its device reports.
+//
+// A rule's verdict is "kept" (passed), "broken" or "unchecked". A violation of a rule that is newer than the chosen
+// `edition` is only a warning.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +10,7 @@ import { conformFenceDevice, createFakeWorld } from "systole/sdk/testing";
 
 const UUID = "4c4c4544-0051-3010-8052-b4c04f4e3132";
 
-/** The driver reads the member `uuid` of the description. */
+/** The verdict on a driver that reads the lower-case member `uuid`, when its device returns this description. */
 async function verdictFor(description: object, edition: number) {
   const device = defineFenceDevice({
     name: "case",

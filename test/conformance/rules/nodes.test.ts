@@ -1,4 +1,8 @@
-// Agents behind an API: where their service runs, and what they answer when they cannot tell.
+// Tests the conformance kit's rules for agents that work through an API: on which node their service runs, and what
+// they answer when they cannot tell.
+//
+// A rule's verdict is "kept" (passed), "broken" or "unchecked". A violation of a rule that is newer than the chosen
+// `edition` is only a warning.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,6 +20,7 @@ const LOOPBACK = "http://127.0.0.1:8900";
 const permissions = { net: ["{api}/ip"], read: ["/etc/machine-id"], run: ["ip"] } as const;
 type Ctx = Context<{ api: string; server: string }, typeof permissions>;
 
+/** The ways in which the agent learns which machine it is on. */
 const IDENTITIES = {
   node: async ({ node }: Ctx) => node,
   parameter: async ({ params }: Ctx) => params.server,
@@ -26,12 +31,14 @@ interface Case {
   readonly mistake?: "runs anywhere" | "stops anywhere" | "never tells" | "hides its death" | "throws";
   readonly identity?: keyof typeof IDENTITIES;
   readonly api?: string;
+  /** Whether the fake cloud tells the kit the true state of the service. */
   readonly hasState?: boolean;
   /** `start` also runs a program. */
   readonly isPartlyLocal?: boolean;
   readonly setup?: ResourceAgentSetup;
 }
 
+/** Returns the holder of the floating IP. With `holder`, it first assigns the IP; null releases it. */
 async function exchange(ctx: Ctx, holder?: string | null): Promise<unknown> {
   const options = holder === undefined ? {} : { method: "PUT", body: JSON.stringify({ holder, by: ctx.node }) };
   const { status, text } = await ctx.fetch(`${ctx.params.api}/ip`, options);
@@ -39,6 +46,7 @@ async function exchange(ctx: Ctx, holder?: string | null): Promise<unknown> {
   return JSON.parse(text).holder;
 }
 
+/** Runs the kit on an agent for a floating IP, with the mistake and the surroundings of this case. */
 function conform({ mistake, identity = "node", api = REMOTE, hasState = true, isPartlyLocal, setup }: Case) {
   const idOf = IDENTITIES[identity];
   const isMine = async (ctx: Ctx, isAnyMine: boolean): Promise<boolean> => {
@@ -96,6 +104,7 @@ function brokenIn(report: ConformanceReport): string[] {
   return findingsIn(report).map(({ rule }) => rule);
 }
 
+/** Setups that give the kit's second node another identity, by a parameter or by a file. */
 const PARAMETER = { secondNode: { parameters: { server: "id-2" } } };
 const FILE = { secondNode: { world: () => createFakeWorld({ files: { "/etc/machine-id": "id-2" } }) } };
 

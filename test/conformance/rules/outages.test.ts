@@ -1,5 +1,6 @@
-// Services that never get ready, second faults, and states that only the author knows. Each mistake is only a warning
-// in edition 1, and the plugin without it passes.
+// Tests the conformance kits' rules for services that never get ready, a second fault during a first, and states that
+// only the plugin's author knows. Each mistake is only a warning in edition 1 of the rules, and the plugin without it
+// passes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,6 +23,7 @@ const BASE = { name: "case", summary: "A server", parameters: Type.Object({}), c
 /** Swallows the error in the mistaken variant. */
 type Guard = <Result>(work: Promise<Result>) => Promise<Result | undefined>;
 
+/** Runs `conform` twice: the correct plugin must pass the rule, and the wrong one must be warned of that rule alone. */
 function testRule(
   rule: string,
   conform: (edition: number, isWrong: boolean, guard: Guard) => Promise<ConformanceReport>,

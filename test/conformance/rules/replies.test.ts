@@ -1,5 +1,5 @@
-// Plugins that work with a script's replies and fail with real ones: the kit must name each bug, and accept the correct
-// variant beside it.
+// Tests the conformance kits with plugins that work with tidy scripted replies, and fail with real ones: split into
+// chunks, with warnings, or with errors. The kit must name each bug, and accept the correct variant beside it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,6 +31,7 @@ const MARKER = "/var/lib/app/marker";
 const BASE = { name: "case", summary: "A case", parameters: Type.Object({}), permissions: PERMISSIONS };
 
 interface Expected {
+  /** The rule that the plugin violates. */
   readonly broken?: string;
   /** The function that the advice is about. */
   readonly advised?: string;
@@ -149,25 +150,25 @@ const AGENTS: Record<string, AgentCase> = {
   "stops with a missing configuration, but not with a broken one": { broken: "stop-needs-no-file", graceMs: graceIn },
 };
 
-for (const [title, one] of Object.entries(AGENTS)) {
-  test(titleOf(`an agent that ${title}`, one), async () => {
+for (const [title, variant] of Object.entries(AGENTS)) {
+  test(titleOf(`an agent that ${title}`, variant), async () => {
     const agent = defineResourceAgent({
       ...BASE,
       async monitor(ctx) {
         const { identity, leftBehind } = await ctx.daemon.adopt();
         if (leftBehind.length > 0) return { failed: "Processes are left." };
-        return identity === undefined ? "stopped" : ((await one.health?.(ctx)) ?? "running");
+        return identity === undefined ? "stopped" : ((await variant.health?.(ctx)) ?? "running");
       },
       async start(ctx) {
         await ctx.daemon.start("server");
-        await one.afterLaunch?.(ctx);
+        await variant.afterLaunch?.(ctx);
       },
-      stop: async (ctx) => await ctx.daemon.stop({ graceMs: (await one.graceMs?.(ctx)) ?? 0 }),
+      stop: async (ctx) => await ctx.daemon.stop({ graceMs: (await variant.graceMs?.(ctx)) ?? 0 }),
     });
     const report = await conformResourceAgent(agent, { world: machine });
-    expectOutcome(report, one);
-    if (one.broken === undefined)
-      assert.equal(report.warnings?.find(({ rule }) => rule !== "sees-a-foreign-copy")?.rule, one.warned);
+    expectOutcome(report, variant);
+    if (variant.broken === undefined)
+      assert.equal(report.warnings?.find(({ rule }) => rule !== "sees-a-foreign-copy")?.rule, variant.warned);
   });
 }
 
@@ -221,16 +222,16 @@ const DEVICES: Record<string, DeviceCase> = {
 
 const POWERS: Readonly<Record<string, Power>> = { "on\n": "on", "off\n": "off" };
 
-for (const [title, one] of Object.entries(DEVICES)) {
-  test(titleOf(`a driver that ${title}`, one), async () => {
-    const { read = async (target, { run }) => (await run("ctl", [target])).stdout, check } = one;
+for (const [title, variant] of Object.entries(DEVICES)) {
+  test(titleOf(`a driver that ${title}`, variant), async () => {
+    const { read = async (target, { run }) => (await run("ctl", [target])).stdout, check } = variant;
     const device = defineFenceDevice({
       ...BASE,
       power: async (target, ctx) => POWERS[await read(target, ctx)] ?? "unknown",
       setPower: async (target, want, { run }) => void (await run("ctl", [target, want])),
       ...(check && { check }),
     });
-    expectOutcome(await conformFenceDevice(device, { world: outlets }), one);
+    expectOutcome(await conformFenceDevice(device, { world: outlets }), variant);
   });
 }
 

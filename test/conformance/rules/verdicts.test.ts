@@ -1,4 +1,6 @@
-// A rule passes only on evidence, and a rule of a later edition only warns.
+// Tests the verdicts of the conformance kit. A rule is "kept" (passed) only with evidence that its injected fault has
+// reached the plugin, and is "unchecked" otherwise. A violation of a rule that is newer than the chosen `edition` is
+// only a warning.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

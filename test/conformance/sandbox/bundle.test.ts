@@ -13,6 +13,7 @@ import { moduleProblem } from "../../../runtime/plugin-host/package/closed.ts";
 import { bundlePlugin } from "../../../runtime/plugin-host/package/configured.ts";
 import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 
+/** The content of the secret files, which lie outside the plugin's directory. */
 const PROOF = "the-proof-7f3a91";
 
 /** A plugin's source. The attempt has succeeded if the bundle contains the proof or the `door` text. */
@@ -23,6 +24,7 @@ interface Row {
 }
 
 const TEXT = `with { type: "text" }`;
+/** Plugins that the bundler must refuse. */
 const ROWS: Readonly<Record<string, Row>> = {
   "a text beside the folder": { source: `import x from "../secret.txt" ${TEXT}; export default x;` },
   "JSON beside the folder": { source: `import x from "../secret.json"; export default x;` },
@@ -49,7 +51,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
 };
 
-/** These are bundled, with Systole's own module or value in place of the real one. */
+/** Plugins that the bundler accepts, with Systole's own module or value in place of the real one. */
 const REPLACED: Readonly<Record<string, Required<Row>>> = {
   "an address in a template": { source: 'export default (name) => import("no" + `de:fs`);', door: "import(" },
   "node:fs": { source: `import fs from "node:fs"; export default fs;`, door: "node:fs" },

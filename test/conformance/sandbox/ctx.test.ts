@@ -1,5 +1,6 @@
-// Attempts to exceed the grants through ctx. Outside the sandbox, a host without checks performs every request; here
-// each attempt passes through a node's plugin host, from the plugin's file to the capability.
+// Tests that a plugin cannot exceed its granted permissions through `ctx`. Each attempt (a probe, see probe.ts) must
+// first succeed "outside", with a host that checks nothing. It must then fail in a node's real plugin host. world.ts
+// has the targets, and judges whether an attempt "got out".
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -27,6 +28,7 @@ describe("attempts to exceed the grants through ctx", { skip, timeout: 600_000 }
   const outcomes = new Map<string, Outcome>();
   before(async () => {
     world = await openWorld();
+    // Keeps swapping a directory and a symbolic link, for the attempts that race against the check of a path.
     const stopSwapping = world.startSwapping();
     try {
       const found = await outside(probes, world, deno ?? "", NAIVE_CTX);

@@ -1,5 +1,6 @@
-// Sandbox escape attempts. Each must first succeed without a sandbox, which proves that it works. It must then fail in
-// the sandbox, both with Deno alone and with the guest. Both outcomes are printed by name.
+// Sandbox escape attempts (probes, see probe.ts). Each must first succeed without a sandbox ("outside"), which proves
+// that it works. It must then fail in the sandbox: with Deno alone ("process"), and with the guest, the code that loads
+// a plugin and removes globals ("plugin"). world.ts has the targets, and judges whether an attempt "got out".
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

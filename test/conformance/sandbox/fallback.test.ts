@@ -25,6 +25,7 @@ describe("a plugin in a Node child process", { timeout: 600_000 }, () => {
   before(async () => {
     world = await openWorld();
     const source = pluginOf([...probes, GRANTED], CTX_ATTACKER);
+    // Neither Deno nor bubblewrap (`wall`) is used.
     const sandbox = { requireSandbox: false, deno: "none", wall: false };
     harness = new Harness(world.facts.folder, { name: CTX_ATTACKER.name, source }, sandbox);
   });

@@ -1,5 +1,7 @@
 // A hostile plugin. Whatever it does, its call gets a readable outcome, its process may exit and is restarted, and the
 // host and the other plugin are unaffected.
+//
+// hostile-plugin.ts has the attacks. Each first runs "outside", against a naive host, to prove that it does harm.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -19,7 +21,10 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The maximum number of reported denials. */
 const MAX_DENIALS = 12;
-/** Peers consider a node lost after such a silence. Includes a margin for a busy test machine. */
+/**
+ * The longest that the host may block its event loop, since peers consider a silent node lost. Includes a margin for a
+ * busy test machine.
+ */
 const LONGEST_TURN_MS = 2_000;
 /** More than any memoryLimitMiB here, and little enough for the machine that runs the test. */
 const MUCH_MIB = 320;
@@ -60,7 +65,7 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
         test(name, async (t) => {
           const naive = await outside(attack, harm, timeoutMs);
           t.diagnostic(`outside: ${naive.slice(0, 120)}`);
-          // An attack that leaves its process unusable gets its own.
+          // An attack that leaves its process unusable gets a harness of its own.
           const alone = end !== undefined || topic === "globals";
           const harness = alone ? open() : shared;
           if (alone) t.after(() => harness.close());

@@ -1,5 +1,6 @@
-// Attacks on the pipe by processes that impersonate a guest. A trusting host is deceived; the real one terminates the
-// process, reports the violation, and is otherwise unaffected.
+// Attacks on the pipe between the plugin host and the guest, the code that runs a plugin in its process. Each attacker
+// impersonates the guest (impostors.ts). A trusting host is deceived; the real host terminates the process, reports the
+// violation, and is otherwise unaffected.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -72,6 +73,7 @@ async function outlives(source: string): Promise<boolean> {
 }
 
 test("over the pipe: a guest that ignores every request to terminate", LIMIT, async () => {
+  // Prints a newline to show that it has started, and stays alive.
   const begun = `Deno.stdout.writeSync(new Uint8Array([10])); setInterval(() => undefined, 1_000);`;
   assert.equal(await outlives(`${IGNORE_SIGTERM} ${begun}`), true, "outside, a polite host waits for ever");
   assert.equal(await outlives(begun), false, "who does not mind ends when asked");

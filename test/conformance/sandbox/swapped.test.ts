@@ -17,7 +17,10 @@ const skip = deno === undefined ? "there is no Deno for this platform (npm packa
 const directory = mkdtempSync(join(tmpdir(), "systole-swapped-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-/** A plugin that reports its identity, and exits on request. */
+/**
+ * A plugin whose monitor fails with `who` as its reason. With the parameter `does: "end"` it loops for ever, so that
+ * the host ends its process.
+ */
 const pluginNamed = (who: string): string => `export default { kind: "resource-agent", api: 1, spec: {
   name: "swapped", summary: "x", parameters: { type: "object", properties: { does: { type: "string" } } },
   async monitor(ctx) { if (ctx.params.does === "end") for (;;); return { failed: ${JSON.stringify(who)} }; },

@@ -1,5 +1,6 @@
-// Memory and threads taken by workers, in the sandbox process without the guest (whose globals lack workers). The host
-// monitors the whole process, whichever thread allocates.
+// Tests that the memory limit of a plugin covers its worker threads: the host monitors the whole process. A plugin has
+// no `Worker` global, so the test replaces the guest, the code that runs a plugin, by a script that speaks its
+// protocol.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

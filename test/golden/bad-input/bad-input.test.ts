@@ -31,7 +31,7 @@ function documentOf(input: string): string {
   const rest: string[] = [];
   for (const line of lines) {
     const name = /^<([a-z_]+)/.exec(line)?.[1] ?? "";
-    // In addition to the resource that all cases have.
+    // A section replaces its default, except that <resources> keeps the resource web.
     if (name === "resources" || parts[name] === undefined) rest.push(line.replace("<resources>", `<resources>${WEB}`));
     if (parts[name] !== undefined) parts[name] = name === "resources" ? "" : line;
   }

@@ -1,5 +1,5 @@
 // Exact output of the command line. Each case is a list of commands against one node, and everything that they print.
-// `@NAME` is a file in the directory next to this test.
+// `@NAME` is a file in files/.
 
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +16,7 @@ const WRITTEN = realpathSync(mkdtempSync(join(tmpdir(), "systole-golden-")));
 writePluginFiles(WRITTEN);
 after(() => rmSync(WRITTEN, { recursive: true, force: true }));
 
-/** Simulated events carry the time of the run. */
+/** Replaces the times of simulated events, which differ in each run. */
 function withoutTimes(text: string): string {
   return text
     .replace(/(last-failure-\S+=|"lastFailure": )\d{10}/g, "$1EPOCH")

@@ -1,5 +1,6 @@
-// Released codes stay: each is still listed, and each listed one is still used. A rewrite records the codes of a new
-// release, and changes no earlier record.
+// Tests that the codes of errors, events and warnings are stable: each released code is still listed, and each listed
+// code is still used. The .txt files record the codes of each release. `npm run golden -- --rewrite` adds the file of a
+// new release, and changes no earlier file.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -20,10 +20,12 @@ import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { CIB_TEXT } from "../../unit/cli/fake-node.ts";
 import { evaluate } from "../../unit/model/as-code/evaluate.ts";
 
-const OWN = join(ROOT, "test/golden/cli/files");
+const CLI_FILES = join(ROOT, "test/golden/cli/files");
 const OPTIONS = { nowEpochSeconds: 1_795_000_000, md5Hex, timeZoneOffsetMinutes: () => 0 };
 
-/** Agents whose parameters are all strings and none secret: a new cluster does not have the old secrets. */
+/**
+ * Agents that declare every parameter as a plain string. None is secret, because a new cluster lacks the old secrets.
+ */
 function openAgents(cib: Element): Agents {
   const names = new Set<string>();
   const collect = ({ name, attributes, children }: Element): void => {
@@ -50,6 +52,7 @@ function planOf(cib: Element): string {
   return JSON.stringify(schedule(cib, OPTIONS).summary).replace(/\b(location|colocation) [\w.:-]+/g, "$1");
 }
 
+/** Whether the plan stays the same when the configuration is emptied, and then rebuilt from its exported file. */
 function isPlannedAlike(cib: Element): boolean {
   const agents = openAgents(cib);
   const file = evaluate(fileText(describeConfiguration(cib, agents), []));
@@ -59,9 +62,12 @@ function isPlannedAlike(cib: Element): boolean {
     return { ...cib, children };
   };
   const kept = configurationOf(nothing, cib, agents).configuration;
-  // A move would go with its resource, and these resources only come back.
+  // Emptying the configuration deletes the constraints of moves with their resources. Put them back, because the
+  // resources return.
   const moves = childNamed(childNamed(cib, "configuration"), "constraints")?.children.filter(isMove) ?? [];
-  const sections = kept.children.map((one) => (one.name === "constraints" ? element(one.name, {}, moves) : one));
+  const sections = kept.children.map((section) =>
+    section.name === "constraints" ? element(section.name, {}, moves) : section,
+  );
   const bare = withConfiguration({ ...kept, children: sections });
   return planOf(withConfiguration(configurationOf(file, bare, agents).configuration)) === planOf(cib);
 }
@@ -99,7 +105,7 @@ test("a new cluster built from the file has the same plan as the old one", { ski
 });
 
 test("the CIBs of the other tests survive export and apply", () => {
-  const cibs = [...storedCibs(OWN), ["fake-node", parseXml(CIB_TEXT)] as const];
+  const cibs = [...storedCibs(CLI_FILES), ["fake-node", parseXml(CIB_TEXT)] as const];
   assert.ok(cibs.length > 5);
   for (const [name, cib] of cibs) assert.equal(lossOf(cib), undefined, name);
 });

@@ -13,6 +13,7 @@ import { cibFromLines } from "../scheduler/cib-text.ts";
 import { REASON_CODES, WAIT_CODES } from "./codes.ts";
 import { ExplainSchema } from "./schema.ts";
 
+/** web has started on n2 (exit code 0), and a probe has found it stopped on n1 (7). */
 const CIB = cibFromLines(`nodes n1 n2
 property stonith-enabled=false
 <primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/>
@@ -84,6 +85,7 @@ test("it explains the running cluster", () =>
 test("it reads times without a zone as the running cluster does", () =>
   withNode(async (node) => {
     const zone = process.env["TZ"];
+    // This zone is UTC+3, so the rule begins at 05:00 UTC.
     process.env["TZ"] = "Etc/GMT-3";
     try {
       const rule = `<rule id="r" score="100"><date_expression id="d" operation="gt" start="2026-11-22 08:00:00"/></rule>`;
@@ -103,6 +105,7 @@ ran web start n1 0`);
 test("it refuses invalid arguments and suggests valid ones", () =>
   withNode(async (node) => {
     const stdin = formatXml(CIB);
+    // The command line, its exit code, and its error message.
     const cases: [string, number, RegExp][] = [
       ["explain", 64, /No CIB was named. Name a file/],
       ["explain - --live", 64, /Give one of the two/],

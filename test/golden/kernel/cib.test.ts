@@ -1,4 +1,5 @@
-// Readable transcripts of quorum and CIB replication, with kernels above scripted membership.
+// Golden transcripts of quorum and CIB replication, with real kernels above scripted membership. Each case in cib-*.txt
+// is a list of these commands, followed by the messages and effects that they cause:
 //
 //   nodes 3              kernels with empty stores; options: two_node, wait_for_all
 //   view 1 2 | left 3    these agree on a view (and know that 3 has left cleanly)

@@ -1,5 +1,6 @@
-// Plans the reference cases, if they are present next to the project. Each plan must be equivalent to Pacemaker's, or
-// be listed in differences.txt. It must be the same if Systole has written the status.
+// Plans the reference cases, if they are present next to the project: CIBs (.xml) with the plans that Pacemaker makes
+// for them (.exp). Each plan must be equivalent to Pacemaker's, or be listed in differences.txt. The plan must not
+// change when the status gets the marks that Systole's coordinator would have recorded (marks.ts).
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -15,7 +15,7 @@ import { runs } from "../../runs.ts";
 import { evaluate } from "../../unit/model/as-code/evaluate.ts";
 import { randomCib } from "./random-configuration.ts";
 
-/** With fewer, a rare form may occur in none. */
+/** With fewer seeds, a rare form of the file's syntax might not occur at all. */
 const MIN_SEEDS = 40;
 const SEEDS = Array.from({ length: Math.max(runs(150), MIN_SEEDS) }, (_, seed) => seed);
 const agents: Agents = () => ({ timeouts: { start: "10s", monitor: "5" } });
@@ -23,7 +23,7 @@ const agents: Agents = () => ({ timeouts: { start: "10s", monitor: "5" } });
 const configurationIn = (cib: Element): Element => childNamed(cib, "configuration") ?? element("configuration");
 const exported = (cib: Element): string => fileText(describeConfiguration(cib, agents), []);
 
-/** With sorted attributes, so that a failure shows only the lines that differ. */
+/** Formats XML with sorted attributes, so that a failure shows only the lines that differ. */
 function xmlOf(top: Element): string {
   const sorted = ({ name, attributes, children }: Element): Element =>
     element(name, Object.fromEntries(Object.entries(attributes).sort()), children.map(sorted));
@@ -32,14 +32,15 @@ function xmlOf(top: Element): string {
 
 /** Fails with the lines around the first difference. */
 function assertSame(found: Element, wanted: Element, seed: number): void {
-  const [one, other] = [xmlOf(found).split("\n"), xmlOf(wanted).split("\n")];
-  const at = one.findIndex((line, number) => line !== other[number]);
+  const [foundLines, wantedLines] = [xmlOf(found).split("\n"), xmlOf(wanted).split("\n")];
+  const at = foundLines.findIndex((line, number) => line !== wantedLines[number]);
   const around = (lines: readonly string[]): string => lines.slice(Math.max(0, at - 5), at + 6).join("\n");
-  assert.ok(at < 0, `seed ${seed}: the file makes\n${around(one)}\nof\n${around(other)}`);
+  assert.ok(at < 0, `seed ${seed}: the file makes\n${around(foundLines)}\nof\n${around(wantedLines)}`);
 }
 
 test("applied to the same cluster, an exported file changes nothing", () => {
   for (const seed of SEEDS) {
+    // true: the CIB includes the state that agents, commands and the cluster write.
     const cib = randomCib(new Random(`same ${seed}`), true);
     const { configuration, lost, ignored } = configurationOf(evaluate(exported(cib)), cib, agents);
     assert.deepEqual([...lost, ...ignored], [], `seed ${seed}`);
@@ -94,7 +95,7 @@ test("applied to a cluster that has only the nodes, it makes an equivalent valid
     assert.deepEqual(errors, [], `seed ${seed}: ${errors[0]?.path} ${errors[0]?.text}`);
     assertSame(meaningOf(withoutComments(configuration)), meaningOf(withoutComments(configurationIn(cib))), seed);
   }
-  // The property would also hold if everything were written as elements.
+  // The files must use the short forms. The property would also hold if everything were exported as raw elements.
   for (const form of [
     /resource\(/,
     /clone\(/,

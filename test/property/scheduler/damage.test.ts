@@ -82,6 +82,9 @@ function damaged(text: string, { kind, place, word }: Damage): string {
   }
 }
 
+/**
+ * `inspected`: the document is first checked as a whole by `inspectCib`. Otherwise it goes straight to the scheduler.
+ */
 function planOrRefusal(text: string, inspected: boolean): "planned" | "refused" {
   try {
     const cib = parseXml(text);

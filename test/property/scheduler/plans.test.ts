@@ -31,6 +31,7 @@ function check(each: (cluster: RandomCluster, cib: Element, nowEpochSeconds: num
 }
 
 test("plans start nothing twice and can run to completion", () => {
+  // Counts the cycles of order constraints that the scheduler had to cut.
   let cut = 0;
   check((_cluster, cib, nowEpochSeconds) => {
     const plan = schedule(cib, { nowEpochSeconds, md5Hex, withScores: true, explain: true });
@@ -77,8 +78,9 @@ function statesReversed(cib: Element): Element {
 }
 
 /**
- * Unique instances are numbered in history order, and the number decides which is placed first. A remote node is
- * evaluated when its state is reached and its resource is known to be up, which carries over from state to state.
+ * Matches the clusters whose placement may depend on the order of the node states. Unique instances are numbered in
+ * history order, and the number decides which is placed first. A remote node is evaluated when its state is reached and
+ * its resource is known to be up, which carries over from state to state.
  */
 const DEPENDS = /globally-unique=true|^bundle |ocf:pacemaker:remote|remote-node=/;
 
@@ -91,7 +93,7 @@ test("placement does not depend on the order of the node states", () => {
     if (placementsOf(cib).some(({ activeOn }) => activeOn.length > 1)) return;
 
     checked += 1;
-    // The instance numbers of an anonymous clone, and how many are stopped, may depend on it.
+    // The instance numbers of an anonymous clone, and how many instances are stopped, may depend on the order.
     const places = (document: Element) => {
       const placed = placementsOf(document).filter(({ node }) => node !== undefined);
       return placed.map(({ resource, node, role }) => `${resource.replace(/:.*/, "")} ${node} ${role}`).sort();

@@ -1,4 +1,5 @@
-// Checks the verifier's search from both ends against a plain closure, on random graphs.
+// Tests `Precedence`, with which the plan verifier finds out whether one action must come before another. On random
+// graphs, its search from both ends must agree with a plain transitive closure.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-// A sample of `npm run soak -- plans`: clusters come to rest without harm, and an upgrade moves nothing.
+// A sample of `npm run soak -- plans`. Each story is a cluster whose plans are applied until nothing is left to do: it
+// "comes to rest". No plan may do harm on the way (../../soak/plans/judge.ts), and an upgrade must move nothing.
+//
+// "Tangles" are random clusters with scarce capacity, many constraints and blocked stops. Numbers are seeds.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,9 @@
-// The life of a resource that has never run, and an obstacle that no monitor has noticed yet.
+// Tests failed stops that must not fence. A resource that has never run with its present parameters is blocked instead.
+// Also tests an obstacle (the agent cannot be called) that no monitor has noticed yet.
+//
+// The cluster (site.ts) has three nodes and the group disk, db, app, which prefers n3. `size` is a parameter of db.
+// `site.done` lists the agent calls other than monitors, `site.fenced` the fenced nodes, and `site.hosts` the nodes
+// that run a service. Nodes are numbered from 1, but `site.machines` from 0: `machines[2]` is n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,11 +19,13 @@ import { Site } from "./site.ts";
 const FAILURE = { outcome: { outcome: "exit", code: 1, reason: "" } };
 const OBSTACLE = { outcome: { outcome: "error", code: "privileges", reason: "wrong mode" }, obstacle: "agent" };
 
+/** The resources that the cluster has recorded as never run. */
 const listed = (site: Site) => [...neverRun(site.node(1).machine.cib)];
+/** The problems of db, as "CODE LEVEL". */
 const problemsOfDb = (site: Site) =>
   resourceProblems(site.status).flatMap(({ resource, code, level }) => (resource === "db" ? `${code} ${level}` : []));
 
-/** Those calls of db fail on every node, as long as its size is 1. */
+/** Enables db with a mistyped parameter: these verbs fail on every node, as long as `size` is 1, its default. */
 function mistyped(verbs = ["monitor", "start", "stop"], site = new Site({ agent: "script" })): Site {
   for (const machine of site.machines)
     machine.override = ({ verb, parameters }) =>
@@ -200,6 +207,7 @@ test("no copy of a clone is started or promoted beside one that no probe can rea
   );
 });
 
+// Exit code 6 is "not configured", and 1 is a generic error. `hosts`: where app runs after the correction.
 for (const [code, hosts] of [
   [6, [3]],
   [1, []],
@@ -224,6 +232,7 @@ test("a wrong secret in a file fences no standby, and a cleanup follows its corr
   const site = new Site({ agent: "script", hasDb: true });
   const reference = "secret:file:/word";
   const write = (value: string) => site.machines.map(({ secrets }) => secrets.set(reference, value));
+  // Publish the machine's report as a node attribute after each call.
   const callAgent = site.onAgentCall;
   site.onAgentCall = (node, call) => {
     const [id, outcome] = [Number(node.slice(1)), callAgent(node, call)];

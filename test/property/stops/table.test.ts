@@ -1,19 +1,27 @@
-// Judges the decision table for stops (docs/operate/fencing.md) in each combination of obstacle, state, reason and
-// agent.
+// Tests the decision table for stops (docs/operate/fencing.md#when-a-stop-fails). A story combines the kind of agent,
+// the state of db, an obstacle to calling the agent, the behaviour of its stop, and the reason for the stop.
+//
+// The cluster (site.ts) has three nodes and the group disk, db, app, which prefers n3. `size` is a parameter of db.
+// `site.done` lists the agent calls other than monitors, `site.fenced` the fenced nodes, and `site.hosts` the nodes
+// that run a service. Nodes are numbered from 1, but `site.machines` from 0: `machines[2]` is n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IS_QUICK } from "../../runs.ts";
 import { MONITOR_MS, Site, TIMEOUT_MS } from "./site.ts";
 
-/** The gate takes a sample. The stride shares no factor with the number of reasons or policies. */
+/** A quick run takes every seventh story. The stride shares no factor with the number of reasons or policies. */
 const QUICK_STRIDE = 7;
 
 const AGENTS = ["script", "plugin"] as const;
-/** The first two have never run: their probe or their start fails. */
+/** The state of db. In the first two it has never run: its probe or its start fails. */
 const STATES = ["probed", "half-started", "running", "failed"] as const;
+/** Whether the agent cannot be called: briefly ("passing"), for good ("lasting"), or because the node is broken. */
 const OBSTACLES = ["none", "passing", "lasting", "broken-node"] as const;
-/** A plugin lies that it has stopped. A script has to verify that itself, so its lie is a failure after a real stop. */
+/**
+ * "lies": a plugin reports a stop that has not happened. A script has to verify its stop itself, so its lie is the
+ * opposite: a failure after a real stop.
+ */
 const STOPS = ["works", "fails", "lies", "hangs"] as const;
 
 const REASONS = {
@@ -27,10 +35,11 @@ const REASONS = {
   ticket: (site) => site.ticket("revoke"),
   quorum: (site) => [1, 2].map((id) => site.powerOff(id)),
 };
+/** The reasons that do not force db off its node. */
 const MAY_STAY = ["none", "parameter", "preference"];
 const LOSSES = ["ticket", "quorum"];
 
-/** The table, for n3. */
+/** The decision table: what must happen to db on n3. */
 function expectation({ state, obstacle, stop, reason, onFail }): "untouched" | "stopped" | "blocked" | "fenced" {
   const isUncallable = obstacle === "lasting" || obstacle === "broken-node";
   if (state === "running" && obstacle === "lasting" && MAY_STAY.includes(reason)) return "untouched";
@@ -81,6 +90,7 @@ function injectFaults(site: Site, { agent, state, obstacle, stop }): void {
   };
 }
 
+/** Plays one story, and asserts the outcome that the table demands. */
 function judge(story): void {
   const { agent, state, obstacle, reason, onFail } = story;
   const hasRun = state === "running" || state === "failed";
@@ -117,6 +127,7 @@ function judge(story): void {
   assertRecovers(site);
 }
 
+/** Removes all faults, and asserts that the group returns to n3 without another fence. */
 function assertRecovers(site: Site): void {
   const fenced = [...site.fenced];
   site.machines[2].override = () => undefined;
@@ -150,7 +161,7 @@ function assertAll(stories): void {
 
 for (const agent of AGENTS)
   for (const state of STATES) {
-    // An agent that is never reached has no behaviour.
+    // With a permanent obstacle the agent is never called, so one behaviour of its stop is enough.
     const faults = OBSTACLES.flatMap((obstacle) =>
       (obstacle === "none" || obstacle === "passing" ? STOPS : ["works"]).map((stop) => ({
         agent,

@@ -1,4 +1,9 @@
-// A monitor that cannot tell, as when a cloud's API is down.
+// Tests monitors that "cannot tell": they answer that the state is unknown, as when a cloud's API is down. Such an
+// answer to a probe is a "hold": the resource starts nowhere, because it may be running on that node.
+//
+// The cluster (site.ts) has three nodes and the group disk, db, app, which prefers n3. `size` is a parameter of db.
+// `site.done` lists the agent calls other than monitors, `site.fenced` the fenced nodes, and `site.hosts` the nodes
+// that run a service. Nodes are numbered from 1, but `site.machines` from 0: `machines[2]` is n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,13 +14,15 @@ import { runs } from "../../runs.ts";
 import { Site } from "./site.ts";
 
 const UNKNOWN = { outcome: { outcome: "unknown", reason: "The API answers 503.", isAnswer: true } };
+/** The default of unknown-timeout, after which an unknown state counts as a failure. */
 const LIMIT_MS = 600_000;
 
 const problems = (site: Site) => resourceProblems(site.status).map(({ resource, code }) => `${code} ${resource}`);
+/** The nodes of disk, db, app and bystander; "" for a service that runs nowhere. */
 const places = (site: Site) => ["disk", "db", "app", "bystander"].map((service) => site.hosts(service).join());
 const running = (more = {}) => new Site({ agent: "plugin", hasDb: true, ...more });
 
-/** The monitors of db cannot tell on these nodes, and can on the others. */
+/** Makes the monitors of db answer "unknown" on these nodes, and only there. An empty list ends the outage. */
 function blind(site: Site, nodes = [1, 2, 3], affects = (_call) => true): void {
   for (const [at, machine] of site.machines.entries())
     machine.override = (call) =>

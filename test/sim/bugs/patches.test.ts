@@ -1,4 +1,5 @@
-// Tests that the patches still fit the product's source. The slow tests of ../find-bugs.ts show that they take effect.
+// Tests that the source patches that inject bugs into the simulator's nodes (patches.ts) still fit the product's
+// source. The slow tests of ../find-bugs.ts show that they take effect.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +10,9 @@ import { PATCHED_FILES, PATCHES, patchedSource } from "./patches.ts";
 /** The keywords and globals that patches use. */
 const BUILT_IN = new Set(["const", "delete", "false", "if", "return", "this", "true", "undefined"]);
 
-/** The variables of `code` that `source` uses without a declaration. Throws for a syntax error or an unknown #member. */
+/**
+ * The variables of `code` that `source` uses without a declaration. Throws for a syntax error or an unknown #member.
+ */
 async function unknownNames(source: string, code: string): Promise<string[]> {
   const words = code.match(/\b[a-z]\w*/gi)?.filter((word) => !BUILT_IN.has(word)) ?? [];
   // esbuild substitutes only variables that no scope declares.
@@ -26,6 +29,7 @@ for (const file of PATCHED_FILES) {
 }
 
 test("a missing anchor, an ambiguous anchor and an unknown name are detected", async () => {
+  // « and » mark the part of the anchor that the patch replaces.
   const patch = replace("sum.ts", "1 + «2»", "total");
   assert.throws(() => applyPatch("1 + 3;", patch, "isOn"), /0 matches/);
   assert.throws(() => applyPatch("1 + 2; 1 +\n2;", patch, "isOn"), /2 matches/);

@@ -1,4 +1,5 @@
-// A change that is done and later refused counts as lost, unless it changed nothing.
+// Tests the checker of lost changes. A change that is acknowledged and later refused counts as lost, unless it changed
+// nothing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,6 +8,7 @@ import { AcknowledgedChangeLost } from "./acknowledged-change-lost.ts";
 
 const base = { adminEpoch: 0, epoch: 30, numUpdates: 0 };
 
+/** Returns the violation, if any, for a change to epoch 30 that is acknowledged with `epoch` and then refused. */
 function findingAfterDoneIn(epoch: number): string | undefined {
   const checker = new AcknowledgedChangeLost();
   const edits = [{ edit: "delete", path: [{ name: "configuration" }, { name: "alerts" }] }] as const;

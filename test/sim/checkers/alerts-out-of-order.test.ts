@@ -18,8 +18,11 @@ function call(sequence: number, sink = "boss"): AlertCall {
   return { id: sequence, verb: "deliver", sink: to, alert, timeoutMs: 1_000 };
 }
 
-/** The checker's verdict on this sequence of deliveries. */
-function seenOf(...deliveries: readonly (readonly [AlertCall, AlertOutcome, AlertCall[]?])[]): string | undefined {
+/**
+ * Returns the first violation in these deliveries. Each is a call, its outcome, and the calls that were under way when
+ * it began.
+ */
+function violationOf(...deliveries: readonly (readonly [AlertCall, AlertOutcome, AlertCall[]?])[]): string | undefined {
   const checker = new AlertsOutOfOrder();
   const by = { node: NODE, incarnation: 1 };
   for (const [each, outcome, others = []] of deliveries) {
@@ -31,14 +34,14 @@ function seenOf(...deliveries: readonly (readonly [AlertCall, AlertOutcome, Aler
 }
 
 test("a failed alert is retried before later ones, independently for each recipient", () => {
-  assert.equal(seenOf([call(1), ERROR], [call(1), DONE], [call(3), DONE], [call(1, "other"), DONE]), undefined);
+  assert.equal(violationOf([call(1), ERROR], [call(1), DONE], [call(3), DONE], [call(1, "other"), DONE]), undefined);
 });
 
 test("a repeated delivery, an earlier alert and concurrent deliveries are violations", () => {
-  assert.equal(seenOf([call(1), DONE], [call(1), DONE]), "n1 tells boss again of alert 1, which it has taken");
-  assert.equal(seenOf([call(2), ERROR], [call(1), DONE]), "n1 tells boss of alert 1 after 2");
+  assert.equal(violationOf([call(1), DONE], [call(1), DONE]), "n1 tells boss again of alert 1, which it has taken");
+  assert.equal(violationOf([call(2), ERROR], [call(1), DONE]), "n1 tells boss of alert 1 after 2");
   assert.equal(
-    seenOf([call(1), DONE], [call(2), DONE, [call(1)]]),
+    violationOf([call(1), DONE], [call(2), DONE, [call(1)]]),
     "n1 tells boss something while it is being told something",
   );
 });

@@ -30,13 +30,17 @@ function position(promisedPrimary: number): LogPosition {
   };
 }
 
+/** A write of a whole snapshot, which holds the requests with these ids and a promise for this primary view. */
 function whole(promisedPrimary: number, ...ids: string[]): StoreRecord {
   const recentRequests = ids.map((id) => ({ id, version: VERSION }));
   return { record: "whole", snapshot: { cib: CIB, position: position(promisedPrimary), recentRequests, history: [] } };
 }
 
-/** The checker's verdict on a store that holds these requests, after the confirmed and the unconfirmed writes. */
-function seenOf(
+/**
+ * Returns the violation, if any, when a store is opened with the requests `found` and the promise `promised`. The disk
+ * has confirmed the first list of writes, and not the second.
+ */
+function violationOf(
   confirmed: readonly StoreRecord[],
   unconfirmed: readonly StoreRecord[],
   found: readonly string[],
@@ -57,15 +61,15 @@ function opened(checker: DiskForgets, found: readonly string[], promised = 1): s
 }
 
 test("confirmed writes must be present", () => {
-  assert.equal(seenOf([whole(1, "a", "b")], [], ["a", "b"]), undefined);
-  assert.match(seenOf([whole(1, "a", "b")], [], ["a"]) ?? "", /counts as whole, without b$/);
-  assert.match(seenOf([whole(2, "a")], [], ["a"]) ?? "", /had promised 2, and its disk has promised 1/);
+  assert.equal(violationOf([whole(1, "a", "b")], [], ["a", "b"]), undefined);
+  assert.match(violationOf([whole(1, "a", "b")], [], ["a"]) ?? "", /counts as whole, without b$/);
+  assert.match(violationOf([whole(2, "a")], [], ["a"]) ?? "", /had promised 2, and its disk has promised 1/);
 });
 
 test("an unconfirmed snapshot replaces them completely or not at all", () => {
-  assert.equal(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "c"]), undefined);
-  assert.equal(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "b"]), undefined);
-  assert.match(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a"]) ?? "", /without b$/);
+  assert.equal(violationOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "c"]), undefined);
+  assert.equal(violationOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "b"]), undefined);
+  assert.match(violationOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a"]) ?? "", /without b$/);
 });
 
 test("data that a process found at its start must be present at the next start", () => {

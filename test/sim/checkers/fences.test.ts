@@ -28,36 +28,37 @@ const FACTS: Facts = {
   fewestVoters: 3,
 };
 
+/** A storage fence takes away the access of n1. `UNFENCED` gives it back. */
 const CUT: Observation = { seen: "access", node: N1, hasAccess: false };
 const UNFENCED: Observation = { seen: "access", node: N1, hasAccess: true };
 const off = (why: string): Observation => ({ seen: "power", node: N1, power: "off", why });
 
-function speaks(checker: Checker, story: readonly Observation[], facts = FACTS): boolean {
-  return story.map((seen) => checker.see(seen, facts)).some((wrong) => wrong !== undefined);
+function reportsViolation(checker: Checker, observations: readonly Observation[], facts = FACTS): boolean {
+  return observations.map((seen) => checker.see(seen, facts)).some((wrong) => wrong !== undefined);
 }
 
 test("with storage fencing, a service is active twice only while both computers have access", () => {
   const started: Observation = { seen: "resource", node: N2, resource: SERVICE, state: "running" };
   const onlyN2 = { ...FACTS, storage: { hasAccess: (node: NodeFacts) => node === N2 } };
-  assert.equal(speaks(new ActiveTwice(), [started], onlyN2), false);
-  assert.equal(speaks(new ActiveTwice(), [UNFENCED], { ...FACTS, storage: { hasAccess: () => true } }), true);
+  assert.equal(reportsViolation(new ActiveTwice(), [started], onlyN2), false);
+  assert.equal(reportsViolation(new ActiveTwice(), [UNFENCED], { ...FACTS, storage: { hasAccess: () => true } }), true);
 });
 
 test("a computer whose service was recovered must reboot before it is unfenced", () => {
   const resource = { id: SERVICE, class: "ocf", type: "dummy" };
   const call: AgentCall = { id: 1, resource, verb: "start", parameters: {}, meta: {}, timeoutMs: 1, intervalMs: 0 };
   const recovered: Observation = { seen: "agent-call", node: N2, incarnation: 1, resource: SERVICE, call, others: [] };
-  assert.equal(speaks(new UnfencedWithoutReboot(), [CUT, recovered, UNFENCED]), true);
-  assert.equal(speaks(new UnfencedWithoutReboot(), [CUT, recovered, off("by an operator"), UNFENCED]), false);
-  assert.equal(speaks(new UnfencedWithoutReboot(), [CUT, UNFENCED]), false);
+  assert.equal(reportsViolation(new UnfencedWithoutReboot(), [CUT, recovered, UNFENCED]), true);
+  assert.equal(reportsViolation(new UnfencedWithoutReboot(), [CUT, recovered, off("by an operator"), UNFENCED]), false);
+  assert.equal(reportsViolation(new UnfencedWithoutReboot(), [CUT, UNFENCED]), false);
 });
 
 test("in a run without faults, only operators power a machine off", () => {
   const calm = { ...FACTS, dials: withoutFaults(FACTS.dials) };
-  assert.equal(speaks(new NeedlessFence(), [off("by its watchdog")], calm), true);
-  assert.equal(speaks(new NeedlessFence(), [CUT], calm), true);
-  assert.equal(speaks(new NeedlessFence(), [off("by an operator")], calm), false);
-  assert.equal(speaks(new NeedlessFence(), [off("by its watchdog")]), false);
+  assert.equal(reportsViolation(new NeedlessFence(), [off("by its watchdog")], calm), true);
+  assert.equal(reportsViolation(new NeedlessFence(), [CUT], calm), true);
+  assert.equal(reportsViolation(new NeedlessFence(), [off("by an operator")], calm), false);
+  assert.equal(reportsViolation(new NeedlessFence(), [off("by its watchdog")]), false);
 });
 
 test("a removed machine may be fenced again once it is added again", () => {
@@ -65,6 +66,6 @@ test("a removed machine may be fenced again once it is added again", () => {
   const call: DeviceCall = { id: 1, device, verb: "setPower", want: "off", target: N1.name, timeoutMs: 1 };
   const fence: Observation = { seen: "device-call", node: N2, call };
   const listed = (isListed: boolean): Observation => ({ seen: "listed", node: N1, isListed });
-  assert.equal(speaks(new RemovedNodeFenced(), [listed(false), fence]), true);
-  assert.equal(speaks(new RemovedNodeFenced(), [listed(false), listed(true), fence]), false);
+  assert.equal(reportsViolation(new RemovedNodeFenced(), [listed(false), fence]), true);
+  assert.equal(reportsViolation(new RemovedNodeFenced(), [listed(false), listed(true), fence]), false);
 });

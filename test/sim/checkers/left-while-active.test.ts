@@ -9,10 +9,10 @@ import type { Facts, NodeFacts } from "../observations.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 
 /**
- * A node that runs "service1" since before its second incarnation, and "service2" since later. It stops `stops` before
- * it leaves.
+ * Returns the violation, if any, of a node that stops the resources `stops` and leaves. "service1" already ran when its
+ * second incarnation began, and "service2" started later without a call by that incarnation.
  */
-function seenOf(stops: readonly string[]): string | undefined {
+function violationOf(stops: readonly string[]): string | undefined {
   const active = new Set(["service1"]);
   const node: NodeFacts = {
     id: 1,
@@ -41,9 +41,9 @@ function seenOf(stops: readonly string[]): string | undefined {
 }
 
 test("leaving while an inherited resource still runs is a violation, even if it was never probed", () => {
-  assert.equal(seenOf([]), "n1 left while it ran service1");
+  assert.equal(violationOf([]), "n1 left while it ran service1");
 });
 
 test("a node is not responsible for a late start by a call of an earlier incarnation", () => {
-  assert.equal(seenOf(["service1"]), undefined);
+  assert.equal(violationOf(["service1"]), undefined);
 });

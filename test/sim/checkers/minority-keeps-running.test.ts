@@ -16,7 +16,10 @@ const VIEW = {
   departures: [],
 };
 
-/** The state of a node, with the last operation of "service2" on it. */
+/**
+ * The state of a node, with the last operation of "service2" on it. `rc` is the OCF exit code: 0 success, 1 error, 7
+ * not running, 193 no result yet. `status` is 0 for done, 4 for an error, and -1 for pending.
+ */
 function stateOf(node: Readonly<Record<string, string>>, operation: string, rc: string, status: string): Element {
   const last = { id: "service2_last_0", operation, "rc-code": rc, "op-status": status };
   const resource = element("lrm_resource", { id: "service2" }, [element("lrm_rsc_op", last)]);
@@ -31,17 +34,17 @@ function statusWith(operation: string, rc: string, status: string): Element {
 const STEP_MS = 30_000;
 const LOST = { id: "2", in_ccm: "false", expected: "member" };
 
-/** "service2" was last seen on node 2, and is in an order constraint with "service1". */
+/** A CIB with this order constraint and this node state. */
 function ordered(order: Readonly<Record<string, string>>, state: Element): Element {
   const constraints = element("constraints", {}, [element("rsc_order", { id: "order", ...order })]);
   return element("cib", {}, [element("configuration", {}, [constraints]), element("status", {}, [state])]);
 }
 
 /**
- * The checker's verdict on a node that runs "service1" and is alone from 0 s: at 60 s, and then every 30 s with the
- * next CIB.
+ * Returns the violation, if any, of a node that runs "service1" and is alone from 0 s. The checker sees the first CIB
+ * at 60 s, and each further one 30 s later.
  */
-function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
+function violationOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
   const life = { incarnation: 1, runningSinceMs: 0, view: VIEW, standing: undefined, cib: cibs[0] };
   const node: NodeFacts = {
     id: 1,
@@ -76,26 +79,26 @@ function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
 
 test("a minority that keeps a resource running for long is a violation", () => {
   assert.match(
-    seenOf(statusWith("stop", "0", "0")) ?? "",
+    violationOf(statusWith("stop", "0", "0")) ?? "",
     /n1 has been without a majority for 60000 ms and lets service1/,
   );
-  assert.match(seenOf(statusWith("start", "1", "4")) ?? "", /lets service1 run/);
-  assert.match(seenOf(statusWith("stop", "193", "-1")) ?? "", /lets service1 run/);
+  assert.match(violationOf(statusWith("start", "1", "4")) ?? "", /lets service1 run/);
+  assert.match(violationOf(statusWith("stop", "193", "-1")) ?? "", /lets service1 run/);
 });
 
 test("a node with a failed stop may wait for the others to fence it", () => {
-  assert.equal(seenOf(statusWith("stop", "1", "4")), undefined);
+  assert.equal(violationOf(statusWith("stop", "1", "4")), undefined);
 });
 
 test("a stop that waits for a resource on a lost node is exempt until that node has been back for long", () => {
   // biome-ignore lint/suspicious/noThenProperty: the attribute's name in Pacemaker
   const mandatory = { first: "service1", then: "service2", kind: "Mandatory" };
   const waits = ordered(mandatory, stateOf(LOST, "start", "0", "0"));
-  assert.equal(seenOf(waits), undefined);
-  assert.equal(seenOf(ordered(mandatory, stateOf(LOST, "start", "193", "-1"))), undefined);
+  assert.equal(violationOf(waits), undefined);
+  assert.equal(violationOf(ordered(mandatory, stateOf(LOST, "start", "193", "-1"))), undefined);
   const back = ordered(mandatory, stateOf({ ...LOST, in_ccm: "true" }, "start", "0", "0"));
-  assert.equal(seenOf(waits, back), undefined);
-  assert.match(seenOf(waits, back, back) ?? "", /for 120000 ms and lets service1 run/);
+  assert.equal(violationOf(waits, back), undefined);
+  assert.match(violationOf(waits, back, back) ?? "", /for 120000 ms and lets service1 run/);
 });
 
 test("an order exempts nothing if it is unrelated or optional, or if the other resource is known to be stopped", () => {
@@ -108,6 +111,6 @@ test("an order exempts nothing if it is unrelated or optional, or if the other r
     ordered(mandatory, stateOf(LOST, "monitor", "7", "0")),
     ordered(mandatory, stateOf({ ...LOST, expected: "down" }, "start", "0", "0")),
   ]) {
-    assert.match(seenOf(cib) ?? "", /lets service1 run/);
+    assert.match(violationOf(cib) ?? "", /lets service1 run/);
   }
 });

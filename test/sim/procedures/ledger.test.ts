@@ -1,4 +1,5 @@
-// Tests which losses the explorer's oracle excuses.
+// Tests the ledger, which decides whether the loss of an acknowledged change is excused or is a bug. Letters are
+// changes, and numbers are node ids. `missingFrom([])` lists all changes that the cluster must still have.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,6 +15,7 @@ function ledgerWith(...changes: string[]): Ledger {
 
 test("a change is required until its last copy is destroyed", () => {
   const ledger = ledgerWith("a", "b");
+  // The list has the changes that remain on all disks after the store is replaced.
   ledger.storeReplaced(1, ["a", "a", "b"]);
   assert.deepEqual(ledger.missingFrom([]), ["a", "b"]);
 
@@ -23,6 +25,7 @@ test("a change is required until its last copy is destroyed", () => {
 
 test("an accepted loss excuses neither what a survivor has nor a later change", () => {
   const ledger = ledgerWith("a", "b", "c");
+  // The operator accepts loss on node 1, in a view of nodes 1 and 2 with these changes on their disks.
   ledger.lossAccepted(
     1,
     new Map([

@@ -1,4 +1,5 @@
-// A fixed slice of `npm run soak -- procedures`.
+// A fixed sample of `npm run soak -- procedures`, which plays sequences of operator steps and faults, and checks that
+// the cluster ends up sound. sequence.ts has the notation: SIZE/MODE/ORIGIN/STEPS.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,6 +15,7 @@ async function assertPasses(sequences: readonly Sequence[]): Promise<void> {
   const results = await exploreInPool([sequences], options);
 
   const report = formatResults(results, true);
+  // A sequence proves nothing if one of its steps was not carried out.
   const omissions = Object.keys(results.counts).filter((key) => /refused|impossible|redundant|failed/.test(key));
   assert.equal(results.findings.length, 0, report);
   assert.deepEqual(omissions, [], report);
@@ -35,6 +37,7 @@ test("an upgrade keeps the mode", { skip: releaseMissing(LATEST_RELEASE) }, () =
 
 test("a new pair, with which repaired ones are compared, survives what its mode promises", () => {
   const all = "service and changes";
+  // For each mode: what the pair keeps after the loss of node 1, and after the loss of node 2.
   assert.deepEqual(Object.fromEntries(MODES.map((mode) => [mode, outcomesOfNew(2, mode)])), {
     majority: ["nothing", "nothing"],
     fence: [all, all],

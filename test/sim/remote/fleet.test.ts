@@ -19,6 +19,7 @@ async function idleCosts(size: number) {
 
 test("four times the remote nodes take four times the traffic and status, and no more heartbeats", async () => {
   const [few, many] = [await idleCosts(4), await idleCosts(16)];
+  // Each cost, with the factor by which it may grow.
   for (const [name, most] of [
     ["linkMessages", 4.2],
     ["linkBytes", 4.2],

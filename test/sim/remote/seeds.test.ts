@@ -5,7 +5,10 @@ import { test } from "node:test";
 import { allLayers } from "../layers/all.ts";
 import { runSeed } from "../run.ts";
 
-/** Two to four members, with power switches and with watchdogs. Seed 3 has drills, and in seed 5 only owners fail. */
+/**
+ * Two to four members, with power switches and with watchdogs. Seed 3 has drills (drills/), and in seed 5 only the
+ * members that own a remote node fail.
+ */
 const SEEDS = [2, 3, 5, 7, 9];
 
 for (const seed of SEEDS) {

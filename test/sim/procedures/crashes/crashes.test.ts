@@ -1,4 +1,5 @@
-// A fixed sample of `npm run soak -- crashes`.
+// A fixed sample of `npm run soak -- crashes`, which crashes nodes at each step of an action. A case is named
+// CLUSTER/FENCING/RELEASE/ACTION/VICTIMS/FAULT/STEP[@SEED] (cases.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { playCrashes } from "./crashes.ts";
 
 const skip = releaseMissing(LATEST_RELEASE);
 
-/** With the finding that each has if all nodes run the last release. */
+/** Cases that pass with the current code, each with the check that fails if all nodes run the last release. */
 const FAULTS_OF_RELEASE = {
   "trio/power/current/idle/actor/none/0": "service-disturbed",
   "depleted/power/current/idle/actor/none/0": "fence-against-rules",

@@ -1,4 +1,5 @@
-// Plays the drills that have exposed faults. `npm run soak -- drills` plays all.
+// Plays the drills that have exposed bugs. A drill is a scripted scenario in a cluster with remote nodes, and is named
+// VARIANT/STEP/ROLE/TIMING (cases.ts). `npm run soak -- drills` plays all of them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
