@@ -191,7 +191,7 @@ test("an operation that hangs elsewhere delays neither the fence nor the recover
   cluster.run(100);
   assert.notEqual(cluster.whenEvent({ code: "stop", resource: "slow", node: home }), undefined);
   const victim = 2;
-  if (home === "n2") return;
+  assert.notEqual(home, "n2");
   cluster.kill(victim);
   const viewMs = cluster.nowMs;
   cluster.view([1, 3]);

@@ -306,7 +306,7 @@ test("a shadow monitors for its period and leaves no trace", async (t) => {
     shadowMs: 1_500,
   });
   assert.equal(proof.text, "it starts and reports the same states as the present version in 2 rounds.");
-  assert.ok(!existsSync(join(directory, `node-${made - 2}`, "plugins", "state", "lamp1.json")));
+  assert.ok(!existsSync(join(node.stateDirectory, "plugins", "state", "lamp1.json")));
   assert.equal(await whichRuns(node), "first");
 });
 
