@@ -326,7 +326,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.setQuorumState(quorumState);
     this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
-    this.#recovery?.run((log) => log.setQuorumState(quorumState));
+    this.#recovery?.run((log) => log.standing(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
 

@@ -58,7 +58,7 @@ export class RecoveryLog {
     this.#isRecovering = false;
   }
 
-  setQuorumState({ established, quorate, coordinator }: QuorumState): void {
+  standing({ established, quorate, coordinator }: QuorumState): void {
     if (!established) return;
     this.#isTakingOver ||= this.#coordinator !== undefined && this.#coordinator !== coordinator;
     if (quorate) this.#coordinator = coordinator;

@@ -12,10 +12,10 @@ import { ROOT } from "../../../docs/pages.ts";
 const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(config\/known|model\/plugins\/bundled-traits)\.ts$/, "generated from the plugins"],
   [/^model\/plugins\/foreign-agents\.ts$/, "foreign agents of the same names, and their replacements"],
-  [/^(cli\/(import|demo)\/|launcher\/sample-node\.ts$)/, "generate configurations"],
+  [/^(migration\/import\/|cli\/demo\/|launcher\/sample-node\.ts$)/, "generate configurations"],
   [/^cli\/(commands\/([\w-]+\/command|project)|selection)\.ts$|\/stonith_admin\.ts$/, "examples in the help"],
-  [/^cli\/fork\/originals\.ts$/, "the tests of their forks"],
-  [/^cli\/failover-choices\.ts$/, "advises cheap fence devices"],
+  [/^authoring\/fork\/originals\.ts$/, "the tests of their forks"],
+  [/^client\/cluster\/failover-choices\.ts$/, "advises cheap fence devices"],
   [/^standalone\/fence-agent\/adapters\//, "export a device under the name of a foreign agent"],
   [/^(client\/drill\/endpoints|protocol\/peer\/service-check)\.ts$/, "protocols and server processes, under any agent"],
   [/^testing\/devices\//, "mocks of the hardware"],
