@@ -17,8 +17,9 @@ import { withMarks } from "./marks.ts";
 
 /** Later than any time in the cases. Used for those without a time of their own. */
 const CLOCK_EPOCH_SECONDS = 1_795_000_000;
-/** The least share of equivalent plans in each family, and the greatest share of slower ones among them. */
+/** The least share of equivalent plans in each family: Pacemaker's regression cases, and mutations of them. */
 const LEAST_EQUIVALENT: Readonly<Record<string, number>> = { cts: 0.93, mut: 0.93 };
+/** The greatest share of the equivalent plans whose longest chain of operations may be longer than Pacemaker's. */
 const MOST_SLOWER = 0.03;
 
 /** The lines of differences.txt are "CLASS: reason: FAMILY/NAME ...". */

@@ -33,18 +33,28 @@ function rater(setup: Partial<Setup> = {}) {
 
 test("a node is not ready exactly if what-if predicts that its fence fails", () => {
   const rate = rater();
-  // The expected values are the verdict, `isUsable` and the prediction.
-  for (const [devices, expected] of [
-    [read("power", "on", "on"), ["ready", true, "ready"]],
-    [read("power", "on", undefined), ["at risk", false, "ready"]],
-    [read("power", "on", "off"), ["at risk", false, "ready"]],
-    [read("power", "unknown", "on"), ["at risk", false, "ready"]],
-    [read("power", "unknown", undefined), ["not ready", false, "device-failing"]],
-    [read("power", "off", "off"), ["not ready", false, "device-failing"]],
-    [{ ...read("power", "on", "on"), machine: "other" }, ["not ready", false, "device-failing"]],
+  for (const { device, ...expected } of [
+    { device: read("power", "on", "on"), verdict: "ready", isUsable: true, prediction: "ready" },
+    { device: read("power", "on", undefined), verdict: "at risk", isUsable: false, prediction: "ready" },
+    { device: read("power", "on", "off"), verdict: "at risk", isUsable: false, prediction: "ready" },
+    { device: read("power", "unknown", "on"), verdict: "at risk", isUsable: false, prediction: "ready" },
+    {
+      device: read("power", "unknown", undefined),
+      verdict: "not ready",
+      isUsable: false,
+      prediction: "device-failing",
+    },
+    { device: read("power", "off", "off"), verdict: "not ready", isUsable: false, prediction: "device-failing" },
+    {
+      // The device controls another machine than n3.
+      device: { ...read("power", "on", "on"), machine: "other" },
+      verdict: "not ready",
+      isUsable: false,
+      prediction: "device-failing",
+    },
   ] as const) {
-    const { verdict, isUsable, prediction } = rate([devices]);
-    assert.deepEqual([verdict, isUsable, prediction()], expected);
+    const { verdict, isUsable, prediction } = rate([device]);
+    assert.deepEqual({ verdict, isUsable, prediction: prediction() }, expected);
   }
 });
 
