@@ -20,6 +20,7 @@ export function probes(outlook: Outlook): Chore[] {
     }
   }
 
+  // The source and target of a broken live migration are probed again, whatever their histories say.
   for (const instance of cluster.instances) {
     for (const node of doubtfulEnds(cluster, instance)) {
       const isPlanned = chores.some((chore) => chore.instance.primitive === instance.primitive && chore.node === node);

@@ -1,4 +1,7 @@
 // Recurring operations: each runs where its instance has the operation's role, and begins again when the instance does.
+//
+// `outlook.reachable` are the nodes that can execute operations now, and `lasting` those that can after the steps.
+// `isKeptUp` is false for a node that is being emptied by standby or shutdown.
 
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
@@ -105,7 +108,11 @@ function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Nod
   return reconnection === undefined || reconnection.migration !== undefined;
 }
 
-/** Why a running monitor has to be cancelled. Undefined if it goes on, or ends without a cancellation. */
+/**
+ * Why a running monitor has to be cancelled: its resource or node is in maintenance, it is no longer configured, or the
+ * instance stays on the node in a role that the monitor is not for. Undefined if it goes on, or ends without a
+ * cancellation.
+ */
 function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): CancelReason | undefined {
   const { primitive, removed, frozen } = instance;
   const { node } = fact;

@@ -41,7 +41,7 @@ export function withRelations(observation: Observation): Cluster {
     problems.push(errorIn(id, "constraint-ignored", `Constraint "${id}" is ignored: ${message}. ${remedy}`));
     return [];
   };
-  const lower = <T>(kind: string, read: (scope: Scope, constraint: Element) => T[]): T[] =>
+  const readAll = <T>(kind: string, read: (scope: Scope, constraint: Element) => T[]): T[] =>
     flatMap(byKind.get(kind) ?? [], (constraint) => {
       try {
         return read(scope, constraint);
@@ -54,10 +54,10 @@ export function withRelations(observation: Observation): Cluster {
   const written = {
     services: observation.services,
     // What is stopped has no location.
-    locations: lower("rsc_location", locationsOf).filter(({ role }) => role !== "Stopped"),
-    colocations: lower("rsc_colocation", colocationsOf),
-    orderings: lower("rsc_order", orderingsOf),
-    ticketDependencies: lower("rsc_ticket", ticketDependenciesOf),
+    locations: readAll("rsc_location", locationsOf).filter(({ role }) => role !== "Stopped"),
+    colocations: readAll("rsc_colocation", colocationsOf),
+    orderings: readAll("rsc_order", orderingsOf),
+    ticketDependencies: readAll("rsc_ticket", ticketDependenciesOf),
   };
   for (const constraint of constraints) {
     if (!KINDS.has(constraint.name))

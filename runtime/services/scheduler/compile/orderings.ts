@@ -71,6 +71,10 @@ function orderWithin(set: Members, manner: Manner): Ordering[] {
   return flatMap(pairs, ({ first, next }) => orderBetween(alone(first), alone(next), manner));
 }
 
+/**
+ * Orders each resource of `first` before each of `next`. Unless the manner is one-way, it adds the inverse: "start a,
+ * then start b" also yields "stop b, then stop a".
+ */
 function orderBetween(first: Side, next: Side, { kind, direction, origin }: Manner): Ordering[] {
   const orderings: Ordering[] = [];
 

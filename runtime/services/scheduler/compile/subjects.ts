@@ -1,4 +1,6 @@
 // Resolves the names in constraints: resources, their members and instances, tags and templates.
+//
+// A subject is what such a name stands for: a whole top-level resource, or a part of one (cluster.ts).
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flat } from "../../../kernel/objects.ts";

@@ -4,6 +4,8 @@
 // - The owner of a remote node is in maintenance, and no member can take over. The node then shares the maintenance.
 // - A virtual machine has to stop, but its guest has no connection, so the services there could only go down with the
 //   machine. If the guest can be connected, the stop waits for the next plan.
+//
+// A node's owner is the member that runs its connection.
 
 import { deriveChores } from "../chores/chores.ts";
 import { stepOf } from "../chores/outlook.ts";

@@ -6,7 +6,10 @@ import { mustNotMigrate } from "../observe/broken-migrations.ts";
 import { blindnessOf, copiesOf, factOn, isUnknown } from "../observe/queries.ts";
 import { type BlockedStep, chainOf, type Premise, type RoleStep } from "../steps/step.ts";
 
-/** The causes for which a restart is not put off, because another service cannot recover without it. */
+/**
+ * The causes for which a restart is not put off, because another service cannot recover without it. `distrust` is a
+ * node that has to be fenced.
+ */
 const PRESSING: ReadonlySet<Premise["kind"]> = new Set(["failure", "distrust", "multiple-active", "unfencing"]);
 
 export function deferredSteps(decisions: Decisions, steps: readonly RoleStep[]): BlockedStep[] {
@@ -24,6 +27,8 @@ function repeatedMigration(step: RoleStep): BlockedStep[] {
  * fence.
  */
 function blindSteps({ steps: { paths } }: Decisions, steps: readonly RoleStep[]): BlockedStep[] {
+  // A promotion can always wait. So can the stop or demotion of a restart in place, unless it takes the promoted role
+  // away for good, or any cause in its chain is pressing.
   const canWait = ({ instance, node, operation, why, blocked, implied }: RoleStep): boolean => {
     if (blocked || implied) return false;
 

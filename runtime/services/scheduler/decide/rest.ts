@@ -4,6 +4,9 @@
 // then be interrupted twice. So before a healthy instance is interrupted, the next plans are computed in advance, until
 // a placement recurs. Of those that recur, the plan goes to the one with the fewest interruptions. From there the same
 // search finds none with fewer, so the cluster stays.
+//
+// "Plans come to rest" in README.md has the reasons. A projection is the cluster as the next plan would find it
+// (projection.ts).
 
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
@@ -30,6 +33,7 @@ export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Deci
 
   const plans = [direct];
   const outcomes = [outcomeOf(direct.cluster, direct)];
+  // The index of the plan whose outcome has come up again, or -1.
   let recurrence = -1;
   for (let last = direct; recurrence < 0 && plans.length < MAX_PLANS; ) {
     last = decideNext(last === direct ? next : projectionOf(last));
@@ -100,7 +104,7 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
 }
 
 /** The obstacles that a projection no longer has, but which hold until the plan has really run. */
-const PASSING: ReadonlySet<Source["kind"]> = new Set([
+const TRANSIENT_OBSTACLES: ReadonlySet<Source["kind"]> = new Set([
   "unavailable",
   "unreached",
   "multiple-active",
@@ -114,5 +118,7 @@ function isPremature({ node, role, terms, promotion, why }: Assignment): boolean
   if (why.kind !== "rest" || node === undefined) return false;
 
   const bans = terms.filter((term) => scoreOn(term, node) < 0);
-  return [...bans, ...((role === "Promoted" && promotion?.terms) || [])].some((term) => PASSING.has(term.why.kind));
+  return [...bans, ...((role === "Promoted" && promotion?.terms) || [])].some((term) =>
+    TRANSIENT_OBSTACLES.has(term.why.kind),
+  );
 }

@@ -101,13 +101,13 @@ function replicaOf(bundle: string, row: Row, { cluster, plan }: Decided): Replic
   const outdated = cluster.definitions.options.keptContainers?.has(container) === true;
 
   const isUp = parts.every(runs);
-  const isUnsettled = tasks.some((task) => isStop(task) || (task.kind === "monitor" && !outdated));
+  const stopsOrAwaitsMonitor = tasks.some((task) => isStop(task) || (task.kind === "monitor" && !outdated));
   return {
     name: `${bundle}-${row.index}`,
     container,
     isOutdated: outdated,
     isUp,
-    isHealthy: isUp && !isUnsettled,
+    isHealthy: isUp && !stopsOrAwaitsMonitor,
     isBusy: tasks.length > 0 || parts.some(isPending),
     isFrozen: parts.some(({ frozen }) => frozen !== undefined),
     // The counts of its address and its connection may be older than the change.

@@ -76,7 +76,11 @@ export function interrupts(step: RoleStep): boolean {
   return goesDown(step) && !blocked && !implied && factOn(instance, node)?.failed === undefined;
 }
 
-/** The blocked steps that are to be held next. The surest come first, since holding them may free the others. */
+/**
+ * The blocked steps that are to be held next. A hold is never removed, and holding one step may free others. So each
+ * round holds only the first of these classes that has any: steps that are put off (deferred.ts), the steps of
+ * instances that cannot stop or be demoted, and starts and promotions.
+ */
 function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const { holds } = decisions;
   const steps = allSteps(decisions);
@@ -99,12 +103,12 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   // be due only to one of the other arrivals.
   const isCrowded = decisions.placement.assignments.some(isCrowdedOut);
   const missingIn = linkCounter(({ kind }) => isCrowded && kind === "missing");
-  const patienceFor = ({ instance, blocked }: BlockedStep) =>
+  const postponementOf = ({ instance, blocked }: BlockedStep) =>
     instance.active.length === 0 ? 0 : 2 * missingIn(blocked) + Number(holdOn(holds, instance, "start") !== undefined);
 
   // Among the rest, hold those whose obstacle is least likely to disappear in a later round.
   const doubtsIn = linkCounter((link) => mayChange(decisions, link));
-  return lowest(lowest(arrivals, patienceFor), ({ blocked }) => doubtsIn(blocked));
+  return lowest(lowest(arrivals, postponementOf), ({ blocked }) => doubtsIn(blocked));
 }
 
 function lowest(steps: readonly BlockedStep[], rankOf: (step: BlockedStep) => number): BlockedStep[] {
@@ -130,7 +134,10 @@ function isCrowdedOut({ node, terms }: Assignment): boolean {
   return terms.some(({ why }) => why.kind === "capacity" || (why.kind === "colocation" && why.colocation.score < 0));
 }
 
-/** The premise may fail in a later round: another copy may step in, or a rival may give its node back. */
+/**
+ * Whether this reason for a blocked step may be gone in a later round: another copy may step in, or a rival may give
+ * its node back.
+ */
 function mayChange(decisions: Decisions, link: Premise): boolean {
   if (link.kind === "placement") return isCrowdedOut(assignmentOf(decisions, link.instance));
   if (link.kind !== "derived" || link.tie === undefined) return link.kind === "full";

@@ -97,6 +97,7 @@ function replicaOf({ environment, resource, blueprint, content }: Parts, host: R
     parameters: containerParameters(blueprint, host),
     operations: [MONITOR],
   };
+  // The options with which the container may go on running after the number of replicas has changed.
   const tolerated = () => resizedOptions(blueprint, host);
   // The content uses the capacity of the node that runs its container.
   const container = implied({ implicit: "container", tolerated, utilization: content?.utilization }, sketch);

@@ -43,6 +43,7 @@ function problemsIn({ id, meta, hostedBy, operations }: Primitive, ids: Readonly
 
   for (const { name, element, meta: effective } of operations) {
     const { id: operation = id, "on-fail": policy } = element?.attributes ?? {};
+    // operations.ts removes an on-fail that is not allowed from the effective meta attributes.
     if (policy === undefined || effective.has("on-fail")) continue;
     const text = `on-fail="${policy}" is not allowed for the ${name} operation of "${id}"; the default is used. Remove it or choose another.`;
     problems.push(errorIn(operation, "on-fail-invalid", text));

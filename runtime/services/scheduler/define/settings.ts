@@ -54,7 +54,11 @@ export function settingsOf(environment: Environment, meta: Values, traits: Trait
   };
 }
 
-/** In the unfenced mode, two instances are the normal result of a partition, and one of them must keep serving. */
+/**
+ * The multiple-active policy in effect. In the unfenced mode it is always stop_unexpected: two instances are the normal
+ * result of a partition, and one of them must keep serving. That is also the default while a node is being patched
+ * (`strayCopyNode`), because a package may start a second copy there.
+ */
 function multipleActiveOf({ properties }: Environment, meta: Values): Settings["multipleActive"] {
   if (properties.unfenced) return "stop_unexpected";
   const byDefault = strayCopyNode(properties.values) === undefined ? "stop_start" : "stop_unexpected";

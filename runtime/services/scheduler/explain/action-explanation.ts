@@ -54,7 +54,11 @@ function nameOf({ cluster }: Decisions, task: Task): Pick<ActionExplanation, "op
   };
 }
 
-/** The operations of other instances and nodes that a task waits for. */
+/**
+ * The operations of other instances and nodes that a task waits for. Barriers and notifications mean nothing to an
+ * operator, so the search passes through them. Of the edges on the way, the first that has a constraint or a code gives
+ * the reason.
+ */
 function waitsOf(outcome: Outcome, task: Task): WaitExplanation[] {
   const waits: WaitExplanation[] = [];
   const passed = new Set([task]);

@@ -25,9 +25,9 @@ export function nodeView(name: string, all: readonly InstanceExplanation[]): Nod
   const full = ({ room }: InstanceExplanation) =>
     room !== undefined && wanted.filter((one) => one.room?.of === room.of).length >= room.most;
   const away = all.filter((one) => !here.includes(one) && !wanted.includes(one) && !full(one));
-  const about = (one: InstanceExplanation) => one.nodes.find(({ node }) => is(node));
-  const may = (one: InstanceExplanation) =>
-    (about(one)?.score ?? -1) >= 0 && !/^node-/.test(about(one)?.excluded?.code ?? "");
+  const entryForNode = (one: InstanceExplanation) => one.nodes.find(({ node }) => is(node));
+  const isAllowedHere = (one: InstanceExplanation) =>
+    (entryForNode(one)?.score ?? -1) >= 0 && !/^node-/.test(entryForNode(one)?.excluded?.code ?? "");
   const ids = (list: readonly InstanceExplanation[]) =>
     list.map(({ resource, role }) => (role === "Promoted" ? `${resource} (promoted)` : resource));
   return {
@@ -35,8 +35,8 @@ export function nodeView(name: string, all: readonly InstanceExplanation[]): Nod
     runs: ids(here.filter((one) => wanted.includes(one))),
     comes: ids(wanted.filter((one) => !here.includes(one))),
     leaves: ids(here.filter((one) => !wanted.includes(one))),
-    could: away.filter(may).map((one) => ({ resource: one.resource, score: about(one)?.score ?? 0 })),
-    cannot: ids(away.filter((one) => !may(one))),
+    could: away.filter(isAllowedHere).map((one) => ({ resource: one.resource, score: entryForNode(one)?.score ?? 0 })),
+    cannot: ids(away.filter((one) => !isAllowedHere(one))),
   };
 }
 

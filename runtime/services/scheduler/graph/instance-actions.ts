@@ -61,6 +61,7 @@ export class InstanceActions {
     };
   }
 
+  /** The content of a task's action. A plan may probe each instance on each node, so equal probes share one content. */
   #content(task: InstanceTask): Content {
     const { instance, node } = task;
     const id = executorId(task);

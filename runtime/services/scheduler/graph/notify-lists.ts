@@ -42,7 +42,7 @@ export function notifyLists(cluster: Cluster, { cutOff }: Placement, steps: Step
   add("stop", doing("stop"));
   add("start", doing("start"));
   add("promote", doing("promote"));
-  // Pacemaker has no such list.
+  // The primaries that are demoted because their link to the clients is down. Pacemaker has no such list.
   const cutOffSteps = doing("demote").filter(({ instance }) => cutOff.includes(instance));
   if (cutOffSteps.length > 0) add("cut_off", cutOffSteps);
 
@@ -55,7 +55,11 @@ export function notifyLists(cluster: Cluster, { cutOff }: Placement, steps: Step
   return lists.set("CRM_meta_notify_available_uname", nodeList(availableNodes(cluster, service)));
 }
 
-/** The nodes that the configuration considers for a service, whatever their scores. */
+/**
+ * The nodes that the configuration considers for a service, whatever their scores. In general these are all nodes, but
+ * in an opt-in cluster or with exclusive discovery only those that a location names. The node of a bundle or of a
+ * deleted connection is reserved for that service, unless a location of a resource other than a bundle names it.
+ */
 function availableNodes({ definitions, nodes, links, locations }: Cluster, service: Service): readonly Node[] {
   const preferences = locations.filter(({ subject }) => subject.service === service);
   const exclusive = preferences.filter(({ discovery }) => discovery === "exclusive");

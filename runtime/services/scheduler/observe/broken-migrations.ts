@@ -24,7 +24,11 @@ export function awaitsProbe({ node, history }: Fact): boolean {
   return history?.attributes[FAILED_MIGRATION] !== undefined && node.presence === "online";
 }
 
-/** The ends that have to be probed, whatever the configuration says about probes. */
+/**
+ * The ends that have to be probed, whatever the configuration says about probes: a node on which a migration has
+ * failed, its peer if that has no history, and a target that still awaits a migration whose source is unclean or no
+ * longer runs the resource.
+ */
 export function doubtfulEnds({ nodes, distrusted }: Observation, instance: Instance): readonly Node[] {
   let ends: readonly Node[] = NONE;
   for (const fact of instance.facts) {
@@ -77,6 +81,9 @@ export function observeBrokenMigration(draft: ObservationDraft, instance: Instan
 
 /**
  * Decides the recovery once each end is probed or awaits its probe. `fact` is the end that has reported the failure.
+ * - A single healthy copy needs no recovery.
+ * - With on-fail=block, the resource is blocked.
+ * - After a failed migrate_to, what may be left on the target is noted for a stop, and does not count as a second copy.
  */
 function judgeEnds(
   draft: ObservationDraft,

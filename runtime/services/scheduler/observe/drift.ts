@@ -63,6 +63,8 @@ export function driftOf(
       const hasLapsed =
         entry.status === STATUS.pending ||
         lapsed.some((failure) => failure.operation === name && failure.intervalMs === intervalMs);
+      // A monitor may have two entries: its own, and the copy that records its last failure. The later one replaces the
+      // earlier in `monitors`. A cancellation does not remove the failure's copy.
       const earlier = monitors.findIndex((monitor) => monitor.name === name && monitor.intervalMs === intervalMs);
       const position = earlier < 0 ? monitors.length : earlier;
       const isCancellable = earlier >= 0 || !isFailureCopy(entry);

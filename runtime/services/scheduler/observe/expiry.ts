@@ -28,8 +28,8 @@ export function expiryOf(
   const { nowEpochSeconds, properties } = draft.definitions;
   const { reconnectMs } = primitive;
   const timeoutSeconds = Math.round(primitive.settings.failureTimeoutMs / 1000);
-  const isLasting = timeoutSeconds === 0 || (count > 0 && isBlocked(primitive, entries));
-  if (isLasting) return { failCount: count, due: false, hasExpired: () => false };
+  const neverExpires = timeoutSeconds === 0 || (count > 0 && isBlocked(primitive, entries));
+  if (neverExpires) return { failCount: count, due: false, hasExpired: () => false };
 
   const isTimed = count > 0 && lastEpochSeconds > 0;
   const failCount = isTimed && nowEpochSeconds > lastEpochSeconds + timeoutSeconds ? 0 : count;

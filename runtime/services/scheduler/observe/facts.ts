@@ -156,7 +156,11 @@ function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, 
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 
-/** The failure that bans the resource from this node, or from all nodes. */
+/**
+ * The failure that bans the resource from this node, or from all nodes. In order: a failure for which no node is fenced
+ * (`isSpared`) bans this node, on-fail=stop bans all, and a failed stop that is recovered by a restart bans this node.
+ * Otherwise the result code decides, such as "not installed".
+ */
 function exclusionOf(
   { excludes, failed }: Readonly<Replay>,
   anonymous: boolean,

@@ -1,4 +1,6 @@
 // What follows from all of an instance's facts together: where it is active, and whether the cluster may touch it.
+//
+// An instance is one copy of a primitive, and a fact is what one node's history says of it (state.ts).
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
@@ -27,6 +29,7 @@ export function completeInstances(
       instance.multiplyActive = isMultiplyActive(draft, instance);
       instance.frozen = frozenBy(draft, instance) ?? (frozenByTicket.has(instance.id) ? "ticket" : undefined);
       observeLock(draft, instance);
+      // The fail counts of a frozen instance are not cleared.
       if (instance.frozen !== undefined) for (const fact of instance.facts) fact.forgiven = undefined;
     }
 
@@ -64,6 +67,10 @@ function isMultiplyActive(draft: ObservationDraft, instance: Instance): boolean 
   return counted.length > (migrations.some(({ kind }) => kind === "half-done") ? 2 : 1);
 }
 
+/**
+ * Why the cluster must not start, stop or move the instance. The first reason that applies counts. Undefined if none
+ * does.
+ */
 function frozenBy(
   { definitions }: ObservationDraft,
   { service, primitive, facts, active, multiplyActive, migrations, ignoresMaintenance }: Instance,

@@ -19,7 +19,9 @@ interface Signs {
 type Reason = Exclude<Distrust, { instance: unknown }>["kind"];
 
 /**
- * Sets the member's presence, and marks it for fencing if need be. test/unit/services/scheduler/observe/ has a table.
+ * Sets the member's presence, and marks it for fencing (`distrust`) if need be. Without fencing, a member is online
+ * once it has fully joined. With fencing, a member that is shutting down is not fenced, and `reasonToFence` judges the
+ * others. test/unit/services/scheduler/observe/ has a table of the cases.
  */
 export function observeMembership(draft: ObservationDraft, node: NodeDraft): void {
   const { fencingEnabled, startupFencing } = draft.definitions.properties;

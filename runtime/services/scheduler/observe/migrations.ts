@@ -48,8 +48,9 @@ export function observeMigration(
   const arrival = replay.failures.findLast(({ operation }) => operation === "migrate_from");
   const source = peerOf(arrival?.element.attributes["migrate_source"], history.id);
   if (arrival === undefined || source === undefined || source.entries.length === 0) return;
-  const tellsItself = source.entries.some(({ operation }) => operation === "migrate_to");
-  if (!tellsItself && !isSettledAfter(source.entries, arrival)) suspect(instance, source.node, history.id);
+  // A source that has recorded its migrate_to is judged from its own history, by `observeDeparture`.
+  const sourceHasDeparture = source.entries.some(({ operation }) => operation === "migrate_to");
+  if (!sourceHasDeparture && !isSettledAfter(source.entries, arrival)) suspect(instance, source.node, history.id);
 }
 
 /** How far a migration has come. A node is settled if its history tells what became of the resource afterwards. */

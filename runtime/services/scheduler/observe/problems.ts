@@ -19,7 +19,10 @@ function missingDevice(observation: Observation): PlanRemark[] {
   return [{ severity: "error", code: "no-fence-device", text }];
 }
 
-/** A daemon obeys only the latest of its connections. */
+/**
+ * Whether the instance is the connection of a remote or guest node that has a recorded state. Several copies of it do
+ * no harm, because the node's daemon obeys only the latest of its connections.
+ */
 function hasSingleOwner(instance: Instance, links: Observation["links"]): boolean {
   return [...links].some(([node, { connection }]) => connection === instance && node.state !== undefined);
 }

@@ -132,8 +132,8 @@ export function isFenceable(observation: Observation, { presence }: Node): boole
  */
 export function stillResponds(distrusted: ReadonlyMap<Node, Distrust>, node: Node): boolean {
   const reason = distrusted.get(node)?.kind;
-  const isSentenced = reason === "failed-operation" || reason === "ticket-lost" || reason === "requested";
-  return isSentenced && node.kind === "member" && node.presence === "online";
+  const isFencedWhileWorking = reason === "failed-operation" || reason === "ticket-lost" || reason === "requested";
+  return isFencedWhileWorking && node.kind === "member" && node.presence === "online";
 }
 
 /** Whether the node has the attribute standby, even if that has no effect on it. */

@@ -1,4 +1,7 @@
 // The order between a connection and the operations on its remote or guest node.
+//
+// A link is the connection resource of such a node and, for a guest, its machine or container (`host`). `draft.link(a,
+// b)` is unrelated: it makes b wait for a.
 
 import { isOutdated } from "../observe/outdated-replicas.ts";
 import { stillResponds } from "../observe/queries.ts";

@@ -19,6 +19,10 @@ export function orderFencing(context: Context): void {
   orderRecovery(context, fences);
 }
 
+/**
+ * Orders the fences themselves. The coordinator is fenced last, since the plan ends with it. The fence of a guest is
+ * "implied": it runs no device, and is done when its machine or container has stopped, or that host's node is fenced.
+ */
 function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
   const { definitions, links } = agenda.cluster;
   const real = fences.filter((fence) => fence.implied === undefined);
@@ -122,6 +126,9 @@ function orderRecovery({ agenda, draft }: Context, fences: readonly NodeStep[]):
   }
 }
 
+/**
+ * On a node that is unfenced, the resources that need unfencing stop before that, and are probed or started after it.
+ */
 export function orderUnfencing({ agenda, draft }: Context): void {
   const unfenceOf = agenda.byNode("unfence");
   if (unfenceOf.size === 0) return;

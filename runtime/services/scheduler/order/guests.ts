@@ -15,7 +15,7 @@ export function orderUnprobedGuests({ agenda, draft }: Context): void {
     ({ operation, instance }) => operation === "start" && !needsMember(instance) && !machines.has(instance),
   );
 
-  // A guest that seems stopped may be found running.
+  // A machine that seems stopped may be found running, with resources in its guest. So starts wait for its probes.
   const probes = guests.flatMap(({ machine }) =>
     machine.active.length > 0 ? NONE : agenda.choresOf(machine, "probe"),
   );
@@ -25,10 +25,11 @@ export function orderUnprobedGuests({ agenda, draft }: Context): void {
   const stopping = guests.filter(({ machine }) => agenda.stepsOf(machine, "stop").length > 0);
   const stops = stopping.flatMap(({ machine }) => agenda.stepsOf(machine, "stop"));
 
-  // Only what would have been probed in the guest waits, because the stop may be held up.
+  // A resource that was never probed in a stopping guest may be running there, so its start waits for that stop. Other
+  // starts do not wait, because the stop may be held up.
   const unnoticed = new Set(
     stopping.flatMap(({ node }) => unprobedOn(agenda.cluster, node).filter((copy) => !sharedFactOn(copy, node))),
   );
-  const unsettled = starts.filter(({ instance }) => unnoticed.has(instance));
-  draft.link(draft.join("guests_stopped", stops), unsettled, "unprobed-guest");
+  const startsOfUnprobed = starts.filter(({ instance }) => unnoticed.has(instance));
+  draft.link(draft.join("guests_stopped", stops), startsOfUnprobed, "unprobed-guest");
 }

@@ -1,4 +1,7 @@
 // The order within one resource: its role changes, live migration, monitors and history.
+//
+// `draft.link(a, b)` makes b wait for a. A chore is an operation that changes no role. phases.ts explains the points of
+// a phase, such as `announcement` and `exit`.
 
 import { NONE } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";

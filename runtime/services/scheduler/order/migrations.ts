@@ -7,6 +7,11 @@ import type { Context } from "./context.ts";
 import type { Precedence } from "./precedences.ts";
 import type { Scope } from "./scopes.ts";
 
+/**
+ * For each precedence "first, then the start or stop of later" in which `later` migrates, makes its migrate_to wait.
+ * For an anti-colocation (`sameNode`), it waits only for the steps of `first` on the migration's target. Otherwise it
+ * waits for the whole phase of `first`, except where `first` is a primitive that migrates along with it.
+ */
 export function orderMigrations(context: Context, precedences: readonly Precedence[]): void {
   const { agenda, draft, phases } = context;
   if (!agenda.roleSteps.some((step) => step.migration !== undefined)) return;

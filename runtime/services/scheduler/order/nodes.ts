@@ -24,6 +24,7 @@ export function orderShutdowns({ agenda, draft }: Context): void {
   draft.link(others, coordinator, "coordinator-last");
 }
 
+/** Where utilization counts, a start or migration waits for the stops on its target node, which free the capacity. */
 export function orderCapacity({ agenda, draft }: Context): void {
   if (agenda.cluster.definitions.properties.placement === "default") return;
 

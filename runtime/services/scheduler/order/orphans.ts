@@ -51,6 +51,10 @@ function orderTakeovers({ agenda, draft }: Context, stops: readonly RoleStep[]):
   }
 }
 
+/**
+ * An orphan may be the old name of any resource that runs nowhere yet. Such a resource starts after the orphans have
+ * stopped, and is probed after the stop of those with its agent on that node.
+ */
 function orderReplacements({ agenda, draft }: Context, stops: readonly RoleStep[]): void {
   // A rename may come with another agent and other parameters, or be undone. So no start is known to be unrelated.
   const stopped = draft.join("orphans_stopped", stops);
@@ -84,6 +88,8 @@ function orderByStarts({ agenda, draft }: Context, nodes: ReadonlySet<Node>): vo
       listed.get(factOn(step.instance, node)?.historyId ?? "") ?? listed.size + startCallOf(step);
 
     const latestFirst = steps.map((step) => ({ step, rank: rankOf(step) })).sort((a, b) => b.rank - a.rank);
+    // Each step waits for the last orphan before it, and each orphan for the steps since the previous orphan. The
+    // configured resources get no order among themselves here.
     let lastOrphan: readonly RoleStep[] = NONE;
     let sinceOrphan: RoleStep[] = [];
     for (const { step } of latestFirst) {

@@ -2,6 +2,8 @@
 // notifications enclose it, so that an ordering can refer to the phase as a whole:
 //
 //   announcement -> pre-notifications -> entry -> steps -> completion -> post-notifications -> exit
+//
+// A scope is an instance, group, clone or bundle (scopes.ts). A barrier is a task that does nothing but join edges.
 
 import { append, NONE } from "../../../kernel/objects.ts";
 import type { Event, Verb } from "../compile/cluster.ts";
@@ -71,6 +73,7 @@ export class Phases {
     return steps.length === 0 ? IDLE : { announcement: steps, entry: steps, completion: steps, exit: steps };
   }
 
+  /** Creates the barriers of a phase of several instances, and links the phases of its parts between them. */
   #ofCollection(scope: Scope, verb: Verb): Phase {
     const draft = this.#draft;
     const parts = scope.parts.map((part) => this.of(part, verb)).filter((part) => part !== IDLE);
@@ -79,10 +82,10 @@ export class Phases {
     // A pool may count as started although some starts are blocked or in flight. Its phase then still passes the order
     // on.
     const isEmpty = parts.length === 0 && notifications.length === 0;
-    const isUnsettled = (instance: Instance) =>
+    const isBlockedOrInFlight = (instance: Instance) =>
       this.#agenda.isBlocked(instance, verb) || instance.active.some(({ pending }) => pending === verb);
     const relays = verb === "start" && this.#relays.has(scope);
-    if (isEmpty && !relays && !scope.instances.some(isUnsettled)) return IDLE;
+    if (isEmpty && !relays && !scope.instances.some(isBlockedOrInFlight)) return IDLE;
 
     const barrier = (point: keyof Phase) => [draft.barrier(`${scope.id}_${verb}_${point}`)];
     const entry = barrier("entry");

@@ -1,4 +1,7 @@
 // Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
+//
+// A scope is an instance, group, clone or bundle (scopes.ts). A phase is all its steps of one verb, such as its starts
+// (phases.ts).
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { activates, type Ordering, type Verb } from "../compile/cluster.ts";
@@ -40,7 +43,10 @@ export function precedencesOf(context: Context): readonly Precedence[] {
   ];
 }
 
-/** The members of a group, and the copies of an ordered clone. */
+/**
+ * The precedences among the members of a group, and among the copies of an ordered clone. They start in order and stop
+ * in reverse. A part that has steps (`busy`) follows the nearest earlier part that has steps too.
+ */
 function* sequences({ phases, scopes }: Context): Iterable<Precedence> {
   for (const { kind, parts, ordered } of scopes.collections) {
     if (!ordered) continue;

@@ -1,4 +1,7 @@
 // The order of probes. Their results may overturn the plan, so they come before the steps that they could change.
+//
+// A scope is an instance, group, clone or bundle (scopes.ts), and a pool is the copies of a clone. A precedence says
+// that one scope starts or stops before another (precedences.ts). `draft.link(a, b)` makes b wait for a.
 
 import { append, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import { activates } from "../compile/cluster.ts";
@@ -36,6 +39,7 @@ function probeIndex({ agenda, draft }: Context): ProbesOf {
   });
 }
 
+/** Makes starts, migrations and reloads wait for the probes that could find the resource running already. */
 function orderBeforeStarts({ agenda, draft, phases, scopes }: Context, probesOf: ProbesOf): void {
   for (const instance of agenda.changing()) {
     const arrivals = [...agenda.stepsOf(instance, "migrate_to"), ...agenda.stepsOf(instance, "start")];

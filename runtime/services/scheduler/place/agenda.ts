@@ -1,5 +1,8 @@
 // The order of placement: connections first, then by priority, and every primary before its dependents. The result is a
 // list of tasks, which place.ts carries out.
+//
+// A bond is a colocation, written or implied, by which a dependent follows a primary. A party is an instance, or a
+// clone or bundle as a whole. See "Terms" in ../README.md.
 
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -51,6 +54,10 @@ function decidersOf(service: Service): readonly Party[] {
   return service.pool === undefined ? instancesIn(service) : [service];
 }
 
+/**
+ * The work for one party, in order: place and follow its mandatory primaries, add the preferences of its mandatory
+ * dependents, place and follow its advisory primaries, and decide.
+ */
 function itemsFor({ bonds }: Board, party: Party): Item[] {
   const isInstance = "row" in party;
   const needs = isInstance ? (bonds.byDependent.get(party) ?? NONE) : outerBondsOf(bonds, party);

@@ -253,6 +253,7 @@ type PlaceWith = (limits: readonly Limit[]) => Board;
  * every node can still choose its primary.
  */
 export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
+  // The aversions to a node that cannot be fenced have only the first level: they apply in full, or not at all.
   const unfenceable = unfenceableOf(cluster);
   const avoiding = (isForPromotion: boolean, inner: PlaceWith): PlaceWith => {
     const aversions = unfenceable.filter((aversion) => aversion.isForPromotion === isForPromotion);
@@ -262,8 +263,9 @@ export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
 }
 
 /**
- * Places again and again, and weakens the aversions that cost something, until none does. Each round moves at least one
- * primitive to its next level, so the loop ends. `cutOff` are the primaries that are demoted for a lost carrier.
+ * Places again and again, and weakens the aversions that cost something, until none does. A cost shows in the
+ * comparison with `plain`, the placement without these aversions. Each round moves at least one primitive to its next
+ * level, so the loop ends. `cutOff` are the primaries that are demoted for a lost carrier.
  */
 function giveWay(cluster: Cluster, aversions: readonly Aversion[], allLevels: readonly Level[], placeWith: PlaceWith) {
   const plain = placeWith([]);

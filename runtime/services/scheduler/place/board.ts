@@ -1,5 +1,8 @@
 // The board: the working state of one placement. It has each party's sheet of scores so far, the decisions made, and
 // the capacity that they have used up.
+//
+// A party is an instance, or a clone or bundle as a whole. Its sheet lists the terms, or contributions, of its score on
+// each node. A bond is a colocation, written or implied. See "Terms" in ../README.md.
 
 import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";
@@ -41,6 +44,7 @@ export interface Board {
   closureTerms: readonly Term[] | undefined;
 }
 
+/** An empty board. `holds` are the steps known to be blocked (holds.ts). `aversions` are bans from aversions.ts. */
 export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const { nodes, definitions } = cluster;
   const pinned = cluster.instances.filter((instance) => isPinned(holds, instance));
@@ -85,6 +89,7 @@ export function nodeOf({ assignments }: Board, instance: Instance | undefined): 
   return instance === undefined ? undefined : assignments.get(instance)?.node;
 }
 
+/** The position of the instance's decision among all decisions. 0 if it is undecided. */
 export function turnOf({ turns }: Board, instance: Instance | undefined): number {
   return (instance && turns.get(instance)) ?? 0;
 }
@@ -110,6 +115,7 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
   board.closureTerms = undefined;
 }
 
+/** Why the node can run nothing, such as "standby". Undefined if it is open, which means available. */
 export function closureOf({ closures }: Board, node: Node): Unavailability | undefined {
   return closures[node.index];
 }

@@ -56,8 +56,10 @@ export function concernsContent(bond: Bond): boolean {
 }
 
 /**
- * Whether the bond has a say in where the dependent runs. One for a single role of it can only if the primary is a
- * clone.
+ * Whether the bond has a say in where the dependent runs. A bond without a role of the dependent has, unless it names
+ * the primitive inside a bundle. A bond for one role of the dependent has only if the primary is a clone, and:
+ * - it also names a role of the primary, and is advisory or is for the unpromoted dependent; or
+ * - it demands any copy of the primary, and the dependent is interleaved or the bond is for its unpromoted role.
  */
 export function concernsNodes(bond: Bond): boolean {
   if (!isForRole(bond)) return !concernsContent(bond);

@@ -1,5 +1,7 @@
 // Bonds: every reason why one resource follows or avoids another, in one form. They come from colocation constraints,
 // groups, guests and bundles, and are indexed by both ends: the dependent, which follows, and the primary.
+//
+// A party, the end of a bond, is an instance, or a clone or bundle as a whole. See "Terms" in ../README.md.
 
 import { flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -27,6 +29,7 @@ export interface Bond {
   readonly primaryRole?: Role | undefined;
   readonly score: number;
   readonly attribute: string;
+  /** The dependent's preferences may move a primary that is active. */
   readonly influence: boolean;
   /**
    * The constraint names another member of the dependent's group (`adoptersFor`). A look-ahead goes no further here.
@@ -94,6 +97,10 @@ function implicitBond(kind: "group" | "host", dependent: Instance, primary: Inst
   return { dependent, primary, primaryRows: [[primary]], score, attribute: "#uname", influence, adopted: false, why };
 }
 
+/**
+ * Binds each member of a group to the one before it. In a group that already runs on several nodes (`splits`, see
+ * ../compile/accidents.ts), the running members get no bond, and so can stay apart.
+ */
 function groupBonds(service: Service, splits: ReadonlySet<Row>): Bond[] {
   if (groupOf(service)?.colocated !== true) return [];
 
@@ -123,6 +130,7 @@ function hostBonds(cluster: Cluster): Bond[] {
   });
 }
 
+/** The bonds of one colocation constraint: one for each dependent, and one for each member that adopts it. */
 function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond[] {
   const { dependentRole, primaryRole, score, attribute, influence } = colocation;
   const { service, rows: primaryRows } = colocation.primary;

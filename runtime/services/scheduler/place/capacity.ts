@@ -1,4 +1,7 @@
 // Utilization: which nodes have room for an instance, and which has the most.
+//
+// A sheet lists the terms of the scores of an instance. A bond is a colocation, written or implied. See "Terms" in
+// ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node } from "../observe/state.ts";
@@ -74,7 +77,10 @@ function demandOf(instances: readonly Instance[]): Map<string, number> {
   return demand;
 }
 
-/** The instance, and the undecided ones that mandatory bonds tie to it. A bundle or clone counts as one copy. */
+/**
+ * The instance, and the undecided ones that mandatory bonds tie to it. A bundle counts as one replica. A clone counts
+ * as one copy if `withClones` is set, and otherwise not at all.
+ */
 function companionsOf(board: Board, instance: Instance, withClones: boolean): Instance[] {
   const companions = new Set([instance]);
   const replicas = new Set<Instance>();

@@ -1,4 +1,7 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
+//
+// The sheet is the list of the terms that make up those scores, and the board is the state of the whole placement. See
+// "Terms" in ../README.md.
 
 import { compareText } from "../../../model/values/text.ts";
 import { isFrozenPartition, runningRoleOf } from "../observe/queries.ts";
@@ -11,7 +14,11 @@ import type { Assignment, Source, TieRule } from "./placement.ts";
 import { isContent } from "./rows.ts";
 import { add, ban, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
-/** Adds the last bans to the sheet, and proposes an assignment without recording it. `preferred` wins every tie. */
+/**
+ * Adds the last bans to the sheet, and proposes an assignment without recording it. A frozen instance, or one whose
+ * stop is blocked, keeps its node whatever the scores are. Any other takes the node with the best total that is not
+ * negative. `preferred` wins every tie.
+ */
 export function choose(board: Board, instance: Instance, sheet: Sheet, preferred?: Node): Assignment {
   const { nodes } = board.cluster;
   const { terms, totals: scores } = sheet;
@@ -31,6 +38,7 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
     return { ...chooseBest(board, instance, sheet, stop, preferred), possibleOwners };
   }
 
+  // Bans the unavailable nodes. For the primitive inside a bundle, pools.ts has checked its guest node instead.
   if (!isContent(instance)) for (const term of closureTerms(board)) add(sheet, term);
   return chooseBest(board, instance, sheet, stop, preferred);
 }
@@ -121,11 +129,11 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
   const isSettled = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
   // It also stays while the load cannot be known: on one side of a split brain, and until a fenced remote node is back.
   const mayReturn = ({ kind }: Node) => kind === "remote" || isFrozenPartition(board.cluster);
-  const rests = isSettled || [...board.cluster.distrusted.keys()].some(mayReturn);
+  const staysBeforeLoad = isSettled || [...board.cluster.distrusted.keys()].some(mayReturn);
 
   return [
     { name: preferred === undefined ? "capacity" : "current", compare: favour(preferred ?? roomiest) },
-    { name: "current", compare: favour(rests ? current : undefined) },
+    { name: "current", compare: favour(staysBeforeLoad ? current : undefined) },
     { name: "capacity", compare: (left, right) => (strategy === "balanced" ? compareCapacity(board, left, right) : 0) },
     { name: "load", compare: (left, right) => (strategy === "minimal" ? 0 : loadOf(right) - loadOf(left)) },
     { name: "current", compare: favour(strategy === "minimal" ? undefined : current) },

@@ -1,4 +1,7 @@
 // Colocation from the dependent's side: the terms by which it follows a primary that has been placed.
+//
+// A bond is a colocation, written or implied. A term is one contribution to the scores of the nodes, and a row is one
+// copy of the primary. See "Terms" in ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
@@ -45,6 +48,9 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
   return nodes;
 }
 
+/**
+ * Whether a member of the group is not beside `node`: it is to be stopped, is blocked by a failure, or is placed apart.
+ */
 function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {
   const other = nodeOf(board, member);
   if (other === undefined) return board.assignments.has(member);

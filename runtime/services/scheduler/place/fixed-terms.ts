@@ -1,5 +1,8 @@
 // Fixed terms: the scores that do not depend on where other resources are placed. They come from locations, tickets,
 // node health, stickiness, failures and locks. Each party's sheet starts with them.
+//
+// A party is an instance, or a clone or bundle as a whole. Its sheet is the list of its terms. See "Terms" in
+// ../README.md.
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
@@ -130,6 +133,9 @@ function isImplied(party: Party): boolean {
   return "row" in party && (party.primitive.implicit === "connection" || isContent(party));
 }
 
+/**
+ * Keeps each member of a group that already runs on several nodes where it is (`splitRows` in ../compile/accidents.ts).
+ */
 function addSplitGroups({ colocations }: Cluster, terms: Terms): void {
   for (const member of [...splitRows(colocations)].flatMap(({ instances }) => instances)) {
     const node = currentNodeOf(member);

@@ -1,4 +1,6 @@
 // Holds: the steps that an earlier round of planning has found blocked. Placement does not ask for them again.
+//
+// "What cannot happen is decided first" in ../decide/README.md has an example.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
@@ -33,6 +35,7 @@ export function limitsOf({ nodes }: Cluster, holds: Holds): Limit[] {
     // After its first hold, the instance may stay as it is, since it may have needed the step only for a move or a
     // restart. A second hold of the same step bans its current node too.
     const mayStay = step === holdOn(holds, instance, operation);
+    // The start is held too, and that hold already limits the instance.
     if (isForPromotion && mayStay && holdOn(holds, instance, "start")) return [];
 
     return copiesOf(instance).map((copy) => {

@@ -1,5 +1,8 @@
 // The look-ahead: before a primary chooses its node, it adds the preferences of its dependents, so that they can follow
 // it. If web must run with db and is banned from n1, db avoids n1 too, unless that leaves db no node.
+//
+// A bond is such a colocation, written or implied. A sheet lists the terms of the scores of one party, which is an
+// instance, or a clone or bundle as a whole. See "Terms" in ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance } from "../observe/state.ts";
@@ -68,7 +71,11 @@ interface Visit {
   readonly makesWay: boolean;
 }
 
-/** Adds the preferences of the bond's dependent, and of those that follow it in turn, unless they leave no node. */
+/**
+ * Adds the preferences of the bond's dependent, and of those that follow it in turn, depth first. Each is scaled by the
+ * scores of the bonds on the way. If a dependent's preferences would leave no node with a score of at least `lowest`,
+ * they are skipped, and so are those of its followers.
+ */
 function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
   const path: Party[] = [];
   // Allocated late, because most dependents have no followers.

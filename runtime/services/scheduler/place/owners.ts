@@ -1,5 +1,7 @@
 // The members that may own a remote or guest node. A connection runs nothing on its member, so standby and maintenance
 // only make that member the last choice.
+//
+// The owner is the member that runs the node's connection resource. `closureTerms` are the bans of unavailable nodes.
 
 import { membersAmong, remoteNodeOf } from "../observe/queries.ts";
 import type { Instance, Link, Node } from "../observe/state.ts";
@@ -28,12 +30,12 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
   };
 
   // A guest on a member shares the standby or maintenance of that member.
-  const isApart = host === undefined || nodeOf(board, host)?.kind === "remote";
+  const isIndependentOfHost = host === undefined || nodeOf(board, host)?.kind === "remote";
   const isAdvice = ({ why }: Term) =>
-    isApart && why.kind === "unavailable" && (why.state === "standby" || why.state === "maintenance");
+    isIndependentOfHost && why.kind === "unavailable" && (why.state === "standby" || why.state === "maintenance");
   for (const term of closureTerms(board)) if (!isAdvice(term)) add(sheet, term);
 
-  const constraints = sheet.terms.filter(({ why }) => isApart || why.kind !== "host");
+  const constraints = sheet.terms.filter(({ why }) => isIndependentOfHost || why.kind !== "host");
   const possible = allowedNodes(sheetOf(nodes, constraints));
 
   // The members that do not reach the node are banned if it has a working owner. Otherwise they are only avoided,
@@ -47,8 +49,8 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
 
   // A node whose services were left running is fenced only after a failed attempt. So it waits until a member reaches
   // it.
-  const isLeft = !host && connection.active.length === 0 && (remote.maintenance || link.isOwnerInMaintenance);
-  if (isOwned || isLeft) add(sheet, unreached);
+  const wasLeftRunning = !host && connection.active.length === 0 && (remote.maintenance || link.isOwnerInMaintenance);
+  if (isOwned || wasLeftRunning) add(sheet, unreached);
   else avoid(unreached);
 
   for (const term of closureTerms(board).filter(isAdvice)) avoid(term);

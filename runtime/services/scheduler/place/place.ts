@@ -44,20 +44,24 @@ export function place(cluster: Cluster, holds: Holds = new Map()): Placement {
  * given a milder term: a rival that has come to its node is kept off, or it is guided to its primary.
  */
 function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
+  // The terms that earlier rounds have added: bans from every node, and the milder ones.
   const banned = new Map<Party, Term>();
   const guided = new Map<Party, Term>();
   for (;;) {
     const board = openBoard(cluster, holds, aversions);
     for (const [party, term] of [...guided, ...banned]) add(sheetFor(board, party), term);
 
-    const open: Bond[] = [];
+    // The bonds that could not be followed, as when a cycle leaves the primary undecided at that point.
+    const unfollowed: Bond[] = [];
     for (const task of agendaOf(board)) {
       if (task.kind === "decide") decide(board, task.party);
       else if (task.kind === "consult") consult(board, sheetFor(board, task.instance), task.instance, "mandatory");
-      else if (!bind(board, task.bond)) open.push(task.bond);
+      else if (!bind(board, task.bond)) unfollowed.push(task.bond);
     }
 
-    const breaches = open.flatMap((bond) => offendersOf(board, bond, banned).map((follower) => ({ bond, follower })));
+    const breaches = unfollowed.flatMap((bond) =>
+      offendersOf(board, bond, banned).map((follower) => ({ bond, follower })),
+    );
     if (breaches.length === 0) return board;
 
     // Deal first with the dependents that are new on their node. Without them, the primary may stay with the others.

@@ -1,5 +1,7 @@
 // Placement of a pool, which is a clone or bundle. Each row is one copy or replica, and its lead instance chooses the
 // node. Running rows keep their nodes where they can, and the others are spread over the rest.
+//
+// A sheet lists the terms of a score, and a bond is a colocation, written or implied. See "Terms" in ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { hasFailed } from "../observe/queries.ts";
@@ -37,6 +39,11 @@ interface Contender {
   readonly healthy: boolean;
 }
 
+/**
+ * Places `size` rows, at most `perNode` on a node, in three passes: the containers that stay during a rollout, the
+ * healthy rows that may keep their node, and all others. In each pass, `weigh` computes a row's scores, `choose`
+ * proposes a node, and `settle` records it.
+ */
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
   const isStuck = (member: Instance) => member.active.length > 0 && isPinned(board.holds, member);
@@ -75,7 +82,15 @@ function contenderOf(lead: Instance): Contender {
   return { lead, home: homeOf({ instances }), healthy: !instances.some(hasFailed) };
 }
 
-/** The order in which rows keep or choose a node. Rows that tie stay in the order of their numbers. */
+/**
+ * The order in which rows keep or choose a node. The first criterion that tells two rows apart decides:
+ * - The row does not run on a node where its own fixed scores, such as locations, are negative.
+ * - It has the higher promotion score.
+ * - It runs. Among running rows: on one node only, on a node in `open`, on a node that the pool scores higher, without
+ *   a failure, and on a node that the pool's primaries score higher.
+ *
+ * Rows that tie stay in the order of their numbers.
+ */
 function byPrecedence(
   { board, service }: Spread,
   contenders: readonly Contender[],

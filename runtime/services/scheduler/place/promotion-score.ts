@@ -30,6 +30,11 @@ export function promotionAppeal(board: Board, lead: Instance): Term {
   );
 }
 
+/**
+ * One instance's promotion score for a node, from the attribute master-ID. ID is the id of its history there, its
+ * numbered id or, unless the clone is unique, its plain id. With container-attribute-target=host, the score for a guest
+ * node is read first from the node that runs the guest.
+ */
 function memberScore(board: Board, instance: Instance, node: Node): number | undefined {
   const { id, primitive, facts, row } = instance;
   const usesHost = primitive.meta.get("container-attribute-target") === "host";

@@ -1,4 +1,7 @@
 // The choice of the promoted instances of a clone or bundle, once all its instances have their nodes.
+//
+// A row is one copy of the clone, or one replica, and its lead is the instance that has chosen its node. A term is one
+// contribution to a score. See "Terms" in ../README.md.
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { addScores, INFINITY } from "../../../model/values/score.ts";
@@ -38,6 +41,7 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   const candidates = placed.some(({ isOffered }) => isOffered) ? placed.map(withoutPrematureMove) : placed;
   const contest = contestOf(board, service, candidates);
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
+  // The first term is the sum of the fitnesses. The others are the preferences of the dependents.
   const shared = contest.terms.slice(1);
 
   const heldDemotion = ({ members }: Candidate) =>
@@ -139,6 +143,9 @@ function fixedPromotionTerms({ fixed }: Board, lead: Instance, host: Node, node:
   });
 }
 
+/**
+ * What forbids the promotion of a member: it has no node, its target-role is Unpromoted, or its promotion has failed.
+ */
 function obstacleTo(board: Board, instance: Instance): Source | undefined {
   if (nodeOf(board, instance) === undefined) return { kind: "member-stopped", instance };
   if (instance.primitive.settings.roleLimit === "Unpromoted") return { kind: "target-role", instance };
@@ -146,6 +153,11 @@ function obstacleTo(board: Board, instance: Instance): Source | undefined {
   return fact && { kind: "recovery", instance, fact };
 }
 
+/**
+ * The terms of the colocations that name a role of this clone. One for the promoted role adds its score beside its
+ * primary, and if it is +INFINITY, bans the promotion elsewhere. If any copy of the primary will do (`isUnpaired`), it
+ * only bans. One for the unpromoted role counts with the opposite sign.
+ */
 function bondTerms(board: Board, lead: Instance): Term[] {
   return flatMap(bondsAt(board.bonds.byDependent, lead).filter(concernsPromotion), (bond) => {
     const primaries = primaryNodes(board, bond);

@@ -1,4 +1,9 @@
-// Trial scores for an instance of a clone or bundle, which depend on the nodes that other rows have taken.
+// Computes the scores with which one instance of a clone or bundle chooses its node. They depend on the nodes that the
+// other copies have taken, and pools.ts may try several assumptions about those. So each attempt works on a "trial
+// sheet": a disposable copy of the instance's sheet, which is its list of score terms.
+//
+// A bond is a colocation, written or implied: the dependent follows the primary. Its score makes it mandatory
+// (±INFINITY) or advisory. See "Terms" in ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
@@ -14,7 +19,14 @@ import { currentNodeOf, homeOf } from "./rows.ts";
 import { add, copyOf, isMandatory, type Sheet, sumOn, totalOn } from "./terms.ts";
 
 /**
- * A trial sheet for the instance: a copy of its own, with `limits`, its advisory bonds and its dependents' preferences.
+ * Returns a trial sheet for the instance. Its mandatory bonds are on its own sheet already. This adds, in order:
+ * - `limits`: the caller's terms, such as bans of the nodes that have enough copies.
+ * - For each mandatory, positive bond of an interleaved clone, the restriction to one copy of the primary (`pair`).
+ * - The preferences of the resources that must run with the instance, or apart from it.
+ * - The instance's own advisory bonds.
+ * - The preferences of the resources that have an advisory bond to it.
+ *
+ * The order matters, because a preference is skipped if it would leave no node. An earlier one therefore prevails.
  */
 export function weigh(board: Board, instance: Instance, limits: readonly Term[]): Sheet {
   const sheet = copyOf(sheetFor(board, instance));
@@ -33,7 +45,10 @@ export function weigh(board: Board, instance: Instance, limits: readonly Term[])
   return sheet;
 }
 
-/** A stopped copy of a group whose scores are negative on every free node is not started for its dependents' sake. */
+/**
+ * Whether the instance belongs to a stopped copy of a cloned group, and its own scores are negative on every available
+ * node. Its dependents' preferences are then ignored. They could raise a score to 0 or more, and so start the copy.
+ */
 function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term[]): boolean {
   if (groupOf(instance.service) === undefined || homeOf(instance.row) !== undefined) return false;
 
@@ -41,7 +56,10 @@ function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term
   return board.cluster.nodes.every((node) => closureOf(board, node) !== undefined || sumOn(terms, node) < 0);
 }
 
-/** Binds a copy of an interleaved clone to one copy of its primary. */
+/**
+ * Binds a copy of an interleaved clone to one copy of its primary. A mandatory bond bans every node that is not beside
+ * that partner. An advisory bond adds its score beside the partner, unless that would leave no node.
+ */
 function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void {
   const partner = partnerNode(board, sheet, instance, bond);
   if (partner === undefined) return;
@@ -51,7 +69,8 @@ function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void 
 }
 
 /**
- * The node of that copy: the instance's current node if the primary is there, or else the best of the primary's nodes.
+ * The node of the primary's copy with which the instance is paired. That is the instance's current node if it may stay
+ * there and the primary has a copy there. Otherwise it is the best of the primary's nodes.
  */
 function partnerNode(board: Board, sheet: Sheet, instance: Instance, bond: Bond): Node | undefined {
   const primaries = primaryNodes(board, bond) ?? [];

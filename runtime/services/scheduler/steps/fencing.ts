@@ -44,6 +44,11 @@ function isOnlyForKey(cluster: Cluster, { node, why }: NodeStep, goals: Goals, f
   return host === undefined || host.active.some((fact) => fact.node === goals(host).node && !fences.has(fact.node));
 }
 
+/**
+ * Why the node needs a fence. Undefined if it needs none. Besides the nodes that were observed as unclean
+ * (`distrusted`), these need one: a guest whose machine was on a node that is gone, and a remote node that may run
+ * resources but whose connection can run nowhere.
+ */
 function fenceCause(cluster: Cluster, node: Node, goals: Goals, fences: Fences): Premise | undefined {
   const distrust = cluster.distrusted.get(node);
   if (distrust !== undefined) return { kind: "distrust", node, distrust };

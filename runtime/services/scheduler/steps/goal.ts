@@ -107,8 +107,8 @@ function migrationTo(instance: Instance, target: Node): Goal["migration"] {
 
   // After a failed migration, decide/deferred.ts holds the next one until a cleanup. But a node's shutdown cannot wait
   // for the operator, so the instance then stops and starts.
-  const isCold = mustNotMigrate(instance, target) ? source.leaving : migrations.length > 0;
-  return isCold ? undefined : { source, target, halfDone: false };
+  const mustStopAndStart = mustNotMigrate(instance, target) ? source.leaving : migrations.length > 0;
+  return mustStopAndStart ? undefined : { source, target, halfDone: false };
 }
 
 function isMovable({ role, failed, pending, node }: Fact): boolean {

@@ -1,5 +1,8 @@
 // Lowers a mandatory ordering to dependencies between the instances that it concerns. For "order db then web", db is
 // the base, which lies beneath, and web is its user.
+//
+// dependency.ts explains the kinds of dependency, such as "required" and "repeated". A row is the instances of one
+// primitive, group, copy or replica.
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -10,7 +13,10 @@ import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
 import { outlivesFences, type Situation } from "./situation.ts";
 
-/** The dependencies of one ordering. `dependenciesOf` explains `mayStay`. */
+/**
+ * The dependencies of one ordering. `mayStay`: some instance may be unable to stop or be demoted. Otherwise the
+ * dependencies that only pass such an obstacle on are left out.
+ */
 export function ordered(situation: Situation, ordering: Ordering, mayStay: boolean): Dependency[] {
   const { first, kind, direction, minimum } = ordering;
   if (kind !== "mandatory" || (direction === "inverse" && minimum === undefined && !mayStay)) return [];
@@ -55,7 +61,15 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   });
 }
 
-/** The dependencies of an ordering on `rows`, which are the instances that take part in its first event. */
+/**
+ * The dependencies of an ordering on `rows`, which are the instances that take part in its first event. In general, the
+ * second step needs the first (`whole`). The special cases are, in order:
+ * - With clone-min or require-all=false, that is all, and `minimum` rows suffice.
+ * - Between interleaved clones, each copy depends only on its peer.
+ * - In the implied "stop web, then stop db", each row of web can hold up db by itself.
+ * - In a symmetrical ordering as written, web also repeats its step when db takes its own, and does not migrate live
+ *   while db restarts beneath it.
+ */
 function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction: Ordering["direction"]): Dependency[] {
   const { first, then, minimum } = ordering;
   const event = first[0];

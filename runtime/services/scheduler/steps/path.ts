@@ -1,4 +1,6 @@
 // Turns the claims about an instance, such as "stop" and "no start", into its path: the steps that it takes, in order.
+//
+// step.ts explains the claims. `claims(instance, claim)` returns why the claim holds, or undefined if it does not.
 
 import { flat } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
@@ -62,6 +64,11 @@ function migrationSteps({ instance }: Goal, { source, target, halfDone }: NonNul
   return halfDone ? steps.slice(1) : steps;
 }
 
+/**
+ * The demotions and stops, one for each node on which the instance is active. A step is blocked if its node is out of
+ * reach. Otherwise it is implied, so that nothing runs, if the node is fenced or the copy is the one that
+ * stop_unexpected keeps. Otherwise a claim such as "no stop" blocks it.
+ */
 function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
   const { instance } = goal;
   const steps: RoleStep[] = [];
@@ -131,6 +138,7 @@ export function pathAlong(instance: Instance, steps: readonly RoleStep[]): Path 
     if (operation === "promote") roles.set(node, "Promoted");
   }
 
+  // The first node on which it remains active, if any.
   const [[node, role] = [undefined, "Stopped"] as const] = roles;
   return { steps, node, role };
 }

@@ -17,6 +17,7 @@ export function withRetreat({ cluster, goals }: Situation, dependencies: readonl
   const retreating = cluster.instances.map(goals).filter((goal) => goal.imperative.length > 0 && isActive(goal));
   if (retreating.length === 0) return goals;
 
+  // For each instance: which of its steps waits for which step of the resources on top of it, its `users`.
   const waits = new Map<Instance, { step: Verb; users: readonly Instance[]; userStep: Verb }[]>();
   for (const { kind, first, firstVerb, dependents, thenVerb } of dependencies) {
     if (NESTING.includes(kind))

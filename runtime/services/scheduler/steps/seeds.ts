@@ -48,6 +48,9 @@ function failures({ instance, node }: Goal, note: Note): void {
   }
 }
 
+/**
+ * A copy on a node that is to be fenced has to stop. One that neither an executor nor a fence can reach cannot stop.
+ */
 function lostNodes({ copies }: Goal, note: Note, { cluster, fences }: Situation): void {
   for (const { node, role } of copies) {
     const fence = fences.get(node);
@@ -119,6 +122,10 @@ function changes(goal: Goal, note: Note, { unfencings }: Situation): void {
   if (unfencing !== undefined && restartsFor(unfencing, instance)) note("stop", unfencing.why);
 }
 
+/**
+ * The claims of an instance that the cluster must not touch. If it stays active, its dependents may rely on it, unless
+ * it is stuck: frozen by a failure, a second copy or a lost ticket.
+ */
 function frozen(goal: Goal, note: Note, situation: Situation): void {
   const { instance } = goal;
   if (instance.frozen === undefined) return;
@@ -131,6 +138,11 @@ function frozen(goal: Goal, note: Note, situation: Situation): void {
   note(goal.promoted ? "no new promote" : "no promote", premise);
 }
 
+/**
+ * The claims in a partition without quorum. In a standstill, nothing is newly started or promoted. Unless
+ * no-quorum-policy is ignore or the resource requires nothing, an unpromoted instance is not promoted. An instance may
+ * then run only if it is active already and the policy keeps it: freeze, or demote for a promotable clone.
+ */
 function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
   const policy = cluster.definitions.properties.noQuorumPolicy;
   const { instance } = goal;

@@ -2,6 +2,8 @@
 //
 // Fences are decided first. seeds.ts then states what each instance needs and cannot do by itself, rules.ts carries
 // these claims along the dependencies, and path.ts reads the steps from the result.
+//
+// A claim is a statement such as "web must stop" or "db cannot start" (step.ts).
 
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";

@@ -1,4 +1,7 @@
 // The short reasons in the transition summary. Each names the nearest cause; explain/ follows the whole chain.
+//
+// A premise is why a step is needed or blocked, and a tie is the constraint or group that passes it on from another
+// instance (step.ts).
 
 import { covers } from "../compile/subjects.ts";
 import type { Distrust, Instance, Node } from "../observe/state.ts";

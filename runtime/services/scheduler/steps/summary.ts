@@ -58,9 +58,10 @@ function nodeAction(cluster: Cluster, step: NodeStep): PlannedAction {
 /** The lines for one instance. Its steps are summed up in one word: a stop and a start on another node are a move. */
 function instanceActions(instance: Instance, path: Path, placement: Placement, dropped: Dropped): PlannedAction[] {
   const subject = instance.id;
-  const ifBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);
+  const stepIfBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);
   const stepOf = (operation: RoleStep["operation"]) => path.steps.find((step) => step.operation === operation);
   const steps = path.steps.filter(({ operation, why }) => operation !== "stop" || !isLeftover(why));
+  // A line gives a reason only if it is passed the `step` to explain.
   const action = (kind: ResourceActionKind, detail: string, step?: RoleStep): PlannedAction => {
     // Each copy that stops has a line of its own.
     const covered = kind === "stop" ? steps.filter(({ node }) => node === step?.node) : steps;
@@ -80,7 +81,9 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
   const placeOf = ({ node }: RoleStep) => (isPromotableRole(role) ? `${role} ${node.name}` : node.name);
 
   if (start?.migration !== undefined)
-    return [action("migrate", `${start.migration.source.name} -> ${start.migration.target.name}`, ifBlocked(start))];
+    return [
+      action("migrate", `${start.migration.source.name} -> ${start.migration.target.name}`, stepIfBlocked(start)),
+    ];
   if (stop !== undefined && (start === undefined || !runs(start, dropped)))
     return stops.map((step) => action("stop", placeOf(step), step));
   if (stop !== undefined && start !== undefined) {
@@ -95,11 +98,14 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
   }
 
   if (promote !== undefined && role === "Promoted")
-    return [action(demote === undefined ? "promote" : "re-promote", placeOf(promote), ifBlocked(promote))];
-  if (promote !== undefined) return [action("promote", `${role} -> Promoted ${promote.node.name}`, ifBlocked(promote))];
-  if (demote !== undefined) return [action("demote", `Promoted -> Unpromoted ${demote.node.name}`, ifBlocked(demote))];
-  if (start !== undefined && start.why.kind !== "pending") return [action("start", start.node.name, ifBlocked(start))];
-  return reload === undefined ? [] : [action("reload", placeOf(reload), ifBlocked(reload))];
+    return [action(demote === undefined ? "promote" : "re-promote", placeOf(promote), stepIfBlocked(promote))];
+  if (promote !== undefined)
+    return [action("promote", `${role} -> Promoted ${promote.node.name}`, stepIfBlocked(promote))];
+  if (demote !== undefined)
+    return [action("demote", `Promoted -> Unpromoted ${demote.node.name}`, stepIfBlocked(demote))];
+  if (start !== undefined && start.why.kind !== "pending")
+    return [action("start", start.node.name, stepIfBlocked(start))];
+  return reload === undefined ? [] : [action("reload", placeOf(reload), stepIfBlocked(reload))];
 }
 
 function endsRole({ operation, migration, implied }: RoleStep): boolean {

@@ -38,6 +38,10 @@ export function possiblyOn(cluster: Cluster, nodes: readonly Node[]): ReadonlyMa
   return possible;
 }
 
+/**
+ * The resources whose state is unknown on some of `nodes`. `limiting` are the locations whose resource-discovery hides
+ * nodes.
+ */
 function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly Location[]): Unknown[] {
   if (nodes.length === 0) return [];
 
@@ -88,6 +92,10 @@ function knownNodes(copies: readonly Instance[]): ReadonlySet<number> {
   return indexes;
 }
 
+/**
+ * Whether a probe on the node could find the instance. The primitive inside a bundle can run only on its own replica's
+ * node, and nothing else can run there. `limits` are the instance's locations with a resource-discovery.
+ */
 function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: readonly Location[]): boolean {
   const { primitive, service, row } = instance;
   const link = node.kind === "member" ? undefined : cluster.links.get(node);

@@ -1,4 +1,7 @@
 // Checks that at no point of a plan a resource has too many copies or primaries, or is recovered before its fence.
+//
+// A "unit" is an instance, or all copies of an anonymous clone, with its nodes `before` and `after` the plan. A
+// "change" is one operation on a unit (course.ts). A `distrusted` node is unclean.
 
 import { isAnonymous, lacksQuorum, requiresFencing } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
@@ -35,6 +38,10 @@ function namesOf(nodes: Iterable<Node>): string {
   return [...nodes].map(({ name }) => name).join(" and ");
 }
 
+/**
+ * Objects to a start while the resource may still be active on another node or, for an anonymous clone, on clone-max
+ * others.
+ */
 export function* secondCopies(course: Course): Iterable<Objection> {
   for (const change of course.changes) {
     const { operation, unit, node } = change;
@@ -57,6 +64,10 @@ export function* secondCopies(course: Course): Iterable<Objection> {
   }
 }
 
+/**
+ * Objects to a promotion while promoted-max other copies may be promoted, from before the plan or by an earlier
+ * operation in it.
+ */
 export function* excessPrimaries(course: Course): Iterable<Objection> {
   const promotions = new Map<Unit["primitive"], Change[]>();
   for (const change of course.changes) {

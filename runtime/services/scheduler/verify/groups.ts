@@ -1,4 +1,6 @@
 // Checks the constraints that a group implies: each member starts beside the one before it, and after it.
+//
+// A "unit" is a member, with its nodes `before` and `after` the plan. A "change" is one operation on it (course.ts).
 
 import { groupOf } from "../compile/accidents.ts";
 import type { Group } from "../define/definitions.ts";

@@ -75,6 +75,7 @@ function whereText(decisions: Decisions, instances: readonly Instance[], role?: 
   const held = instances.length === 1 && instances[0] && holdOn(decisions.holds, instances[0], "stop");
   if (held) return `is to stop on ${held.node.name} but cannot`;
 
+  // An instance with a blocked step may not reach its assignment, so the end of its path is reported instead.
   const pathOf = (instance: Instance) => decisions.holds.has(instance) && decisions.steps.paths[instance.index];
   const assignments = instances.map((instance) => pathOf(instance) || assignmentOf(decisions, instance));
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));

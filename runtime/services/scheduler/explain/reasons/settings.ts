@@ -56,6 +56,7 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   }
   if (maintenance) return [propertyReason(cluster, "maintenance-mode", "maintenance-mode", "maintenance-mode is true")];
 
+  // A machine or container is left alone while its guest runs a service that the cluster must not stop.
   const { guest, service } = instance.heldFor ?? {};
   if (service !== undefined) return [cause("unmanaged", `${service} runs in ${guest}, and is not managed`)];
 
@@ -74,6 +75,10 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   return [{ ...propertyReason(cluster, "removed", option, text), resource: instance.id }];
 }
 
+/**
+ * Why an instance is frozen although no option asks for it: a lost ticket, multiple-active=block, or a failure. Empty
+ * if none applies.
+ */
 function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
   const dependency = cluster.ticketDependencies.find(
     ({ lossPolicy, ticket, subject }) =>

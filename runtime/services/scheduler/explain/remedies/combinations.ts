@@ -67,6 +67,9 @@ function withoutNeedless(union: Combination, trial: Trial): Combination {
   }, union);
 }
 
+/**
+ * The subset that still helps with the fewest parts, and then the least weight. Each bit pattern selects one subset.
+ */
 export function smallestSubset(parts: Combination, trial: Trial): Combination | undefined {
   const subsets = Array.from({ length: 2 ** parts.length - 1 }, (_, i) => parts.filter((_, k) => ((i + 1) >> k) & 1));
   return subsets.sort((one, other) => one.length - other.length || weightOf(one) - weightOf(other)).find(trial);

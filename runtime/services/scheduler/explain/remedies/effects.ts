@@ -92,6 +92,10 @@ function isIntended({ effect, resource = "", node, to }: Effect, objective: Obje
   return to === objective.node || (node === objective.node && effect !== "stops");
 }
 
+/**
+ * The effects on one primitive, from its outcomes without the change (`old`) and with it (`next`). A node that it loses
+ * is paired with one that it gains, which makes a move. Lost and gained promotions are paired likewise.
+ */
 function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] {
   const list: Effect[] = [];
   const nodes = new Set([...old.runs.keys(), ...next.runs.keys()]);

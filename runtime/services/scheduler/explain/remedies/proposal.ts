@@ -18,7 +18,10 @@ export interface ChangePart {
 }
 
 export interface Proposal extends ChangePart {
-  /** Raises a limit, which other resources may use too: harmful in combination with everything else. */
+  /**
+   * It raises a limit, such as clone-max. Other resources may use the room too, so the search first combines the
+   * proposals without it.
+   */
   readonly widens?: boolean;
   /** Proposals with the same key are mutually exclusive. */
   readonly instead?: string;

@@ -96,6 +96,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   if (obstacle !== undefined) return { none: obstacle };
 
   let trialsLeft = maxTrials - 1;
+  // A trial applies a combination of changes and plans again. It returns the side effects, or undefined if the goal is
+  // missed. It costs the fraction of the resources that it plans (`share`).
   const trialOn = ({ cib: original, share }: Excerpt, known?: Schedule): Trial => {
     const planOf = (document: Element) => {
       trialsLeft -= share;
