@@ -1,4 +1,6 @@
 // Configuration, initial state and interface of the replication kernel (kernel.ts).
+//
+// README.md defines the terms, such as view, primary view and store.
 
 import type { Element } from "./cib/element.ts";
 import type { EraRecords } from "./cib/founding.ts";

@@ -127,14 +127,14 @@ class MembershipWorker implements WorkerMachine {
       input.type === "watchdog" ||
       input.type === "slot" ||
       (input.type === "datagram" && isLeaseDatagram(input.datagram));
-    const seen = isForLease ? TICK : !fromMain ? input : this.#silent ? ALIVE : TICK;
+    const forMembership = isForLease ? TICK : !fromMain ? input : this.#silent ? ALIVE : TICK;
 
-    if (seen.type === "alive") this.#silent = this.#gone;
+    if (forMembership.type === "alive") this.#silent = this.#gone;
     if (input.type === "leave") this.#leaveByMs ??= nowMs + this.#longestPauseMs;
     if (input.type === "confirm") this.#pendingConfirm = input.id;
     if (!this.#silent) this.#skipPause(nowMs);
 
-    this.#stepMembership(seen, out, nowMs);
+    this.#stepMembership(forMembership, out, nowMs);
     this.#stepLease(input, out, nowMs);
     if (!this.#silent) this.#deliver(input, out, nowMs);
     this.#leaveWhenDrained(out, nowMs);
@@ -223,6 +223,7 @@ class MembershipWorker implements WorkerMachine {
     }
   }
 
+  /** Sends a datagram over the preferred link or, with `everywhere`, over all links. */
   #send(to: NodeId, datagram: Datagram, everywhere: boolean, out: WorkerEffect[]): void {
     if (!everywhere) out.push({ type: "send", to, link: this.#membership.linkTo(to), datagram });
     else for (let link = 0; link < this.#links; link += 1) out.push({ type: "send", to, link, datagram });

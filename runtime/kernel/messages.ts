@@ -7,6 +7,8 @@
 //   -> `established`: changes replicate (`append` -> persist -> `stored` -> `commit`).
 // A non-primary view skips promise and adoption. A confirmed fence can make it primary later, by repeating the steps
 // from `catch-up`.
+//
+// README.md defines the terms, such as primary view, store, promise, adoption and era.
 
 import type { Element } from "./cib/element.ts";
 import type { ProblemCode, RefusalCode } from "./error-codes.ts";

@@ -43,8 +43,10 @@ export class Receiver {
    */
   receive(fragment: Fragment, early: boolean, nowMs: number): boolean {
     const { sequence } = fragment;
+    // The buffer is full. The fragment is dropped without an acknowledgement, so the sender repeats it.
     if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#fragmentBytes > MAX_EARLY_BYTES))
       return true;
+    // A duplicate, or a fragment too far ahead to buffer. Both are dropped, and answered by an acknowledgement at once.
     if (sequence <= this.#upTo || sequence > this.#upTo + MAX_OUT_OF_ORDER || this.#outOfOrder.has(sequence)) {
       this.#acknowledgeAtMs = nowMs;
       return sequence > this.#upTo + MAX_OUT_OF_ORDER;

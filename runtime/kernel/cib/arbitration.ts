@@ -1,5 +1,8 @@
 // The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a
 // denial.
+//
+// The arbiter is a register at a third site, which decides whether a view with exactly half of the votes has quorum
+// (../quorum/README.md). An offer is what the coordinator proposes to the members of a new view (offering.ts).
 
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";

@@ -87,11 +87,11 @@ function diffChildren(
   });
 
   const kept: { readonly child: Element; readonly from: number; readonly to: number }[] = [];
-  const later: CibChange[] = [];
+  const insertions: CibChange[] = [];
   range.fresh.forEach((child, to) => {
     const from = places.get(keyOf(child));
     if (from === undefined) {
-      later.push({ operation: "create", path, position: range.start + to, element: child });
+      insertions.push({ operation: "create", path, position: range.start + to, element: child });
       return;
     }
     places.delete(keyOf(child));
@@ -113,13 +113,13 @@ function diffChildren(
     if (!diffInto(changes, childPath, old, pair.child)) {
       changes.length = mark;
       changes.push({ operation: "delete", path: childPath, position: range.start + pair.from });
-      later.push({ operation: "create", path, position, element: pair.child });
+      insertions.push({ operation: "create", path, position, element: pair.child });
     } else if (!inOrder.has(i)) {
-      later.push({ operation: "move", path: childPath, position });
+      insertions.push({ operation: "move", path: childPath, position });
     }
   });
 
-  for (const change of later.sort((a, b) => positionOf(a) - positionOf(b))) changes.push(change);
+  for (const change of insertions.sort((a, b) => positionOf(a) - positionOf(b))) changes.push(change);
 }
 
 function positionOf(change: CibChange): number {

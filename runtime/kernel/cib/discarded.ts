@@ -1,5 +1,7 @@
 // Finds and reports changes that were acknowledged and are lost all the same, because an operator has accepted that:
 // tentative changes, and those that a recovery or a restore has left out.
+//
+// A tentative change is one that a lone node has logged without quorum (tentative.ts).
 
 import type { LogSnapshot, PastChange } from "../messages.ts";
 import { eraOf, isRestored } from "../quorum/era.ts";
@@ -29,6 +31,7 @@ export function discardedBy(replacement: LogSnapshot, log: LogState, isUnfenced:
   const { recentRequests } = replacement;
   const kept = new Set(recentRequests.map(({ id }) => id));
   const requests = [...log.recent];
+  // This node's requests after the last one that the replacement has too. Each is a pair of its id and its version.
   const lost = requests.slice(requests.findLastIndex(([id]) => kept.has(id)) + 1);
   // A node that is far behind has requests that the others have applied and forgotten.
   const hasForgotten = !isTentative && recentRequests.length >= RECENT_REQUESTS;

@@ -8,6 +8,9 @@
 //   uncommitted entries on an old disk can never override what was acknowledged or refused since.
 //
 // The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
+//
+// A primary view is one that may commit changes. A store is the copy of the log on one disk. A view is "divided" if its
+// members come from eras that cannot be ordered (../quorum/eras.md). messages.ts lists the messages in order.
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -96,6 +99,7 @@ export class Formation {
   #heldOffer: Offer | undefined;
   /** The offered entries did not fit, so a snapshot has been requested. */
   #refetching = false;
+  /** The primary numbers for which `synced` was sent, the adoption was queued, and `adopted` was sent. */
   #syncedSent = -1;
   #adoptRequested = 0;
   #adoptedSent = 0;

@@ -2,6 +2,9 @@
 //
 // The state of a `DurableLog` advances only when the disk has confirmed a write. Records queued during a write go into
 // the next one.
+//
+// A primary view is one that may commit changes, and its primary number is like a term in Raft. A member first
+// "promises" that number on disk, and then "adopts" the view's log under it (formation.ts).
 
 import { assert } from "../assert.ts";
 import type {
@@ -128,6 +131,7 @@ export class DurableLog implements LogState {
   #queued: LogWrite[] = [];
   #pendingWrite: { readonly id: number; readonly work: readonly LogWrite[]; readonly sinceMs: number } | undefined;
   #lastId = 0;
+  /** The approximate number of elements in `entries`. */
   #weight = 0;
 
   constructor(initial: {
@@ -163,6 +167,7 @@ export class DurableLog implements LogState {
     this.#queued.push(work);
   }
 
+  /** Drops the queued records. A write that has begun is not affected. */
   dropWaiting(): void {
     this.#queued = [];
   }

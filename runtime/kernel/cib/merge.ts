@@ -17,8 +17,8 @@ export function merge(from: Element, to: Element, now: Element, path: CibPath, s
   const set = mergeAttributes([from.attributes, to.attributes, now.attributes], path, state.conflicts);
   const children = mergeChildren([from.children, to.children, now.children], path, state);
   const changes = Object.fromEntries(Object.entries(set).map(([name, value]) => [name, value ?? undefined]));
-  const marked = Object.keys(set).length > 0 ? withAttributes(now, changes) : now;
-  return children === now.children ? marked : { ...marked, children };
+  const withNewAttributes = Object.keys(set).length > 0 ? withAttributes(now, changes) : now;
+  return children === now.children ? withNewAttributes : { ...withNewAttributes, children };
 }
 
 type Attributes = Readonly<Record<string, string>>;

@@ -1,5 +1,8 @@
 // The coordinator's side of view formation: selects and fetches the best log and the newest status, evaluates quorum,
 // offers the result to every member and collects their acknowledgements. Members verify the offer in formation.ts.
+//
+// The header of formation.ts explains the promise and the adoption, and ../README.md defines the terms. An `exclude` of
+// this node itself asks for a new view of the same members.
 
 import { assert } from "../assert.ts";
 import { earliest } from "../machine.ts";

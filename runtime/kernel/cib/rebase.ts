@@ -54,8 +54,9 @@ function changesBetween(before: Element, after: Element): CibChange[] {
 }
 
 /**
- * The conflict keys of the elements that a change touches. Two cases are left to the merge: moves, and changes below an
- * element that the rebased change deletes.
+ * The conflict keys of the elements that a change touches. With `withDeletedChildren`, a deletion also touches all
+ * below its element. That is set for the changes since the base, and not for the rebased change. So two cases are left
+ * to the merge: moves, and changes below an element that the rebased change deletes.
  */
 function keysOfChange(change: CibChange, base: Element, withDeletedChildren: boolean): string[] {
   if (change.operation === "move") return [];

@@ -7,7 +7,14 @@ import type { MemberRef } from "./datagram.ts";
 import type { PeerTable } from "./peer-table.ts";
 import { droppedMembers, groupOf, outweighs, planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
 
-/** True if this node should accept the held proposal now. `shrink` is its own plan for the present members. */
+/**
+ * True if this node should accept the `held` proposal, one that it has received and not answered yet. `own` is the view
+ * that it has proposed itself, `awaited` one that it has accepted and that is not installed yet, and `shrink` its own
+ * plan for the present members.
+ *
+ * A member that is dropped gets fenced. So a proposal that drops members is accepted only if it gains votes, or if this
+ * node has found too that they cannot all stay.
+ */
 export function isAcceptable(
   held: HeldProposal,
   { own, awaited }: Agreement,
@@ -31,9 +38,11 @@ export function isAcceptable(
 
   // The proposal drops members. If it also adds nodes, it must be worth more than the view that keeps them all.
   if (!held.members.every(({ id }) => table.memberOf.has(id))) {
-    // Two views need not agree on which of their nodes without a vote stay, and that must not keep their voters apart.
-    const voting = held.members.flatMap(({ id }) => (table.votesOf(id) > 0 ? groupOf(table, id) : []));
-    const isMerger = held.members.every(({ id }) => voting.includes(groupOf(table, id)));
+    // A group is the nodes that are in one view now. In a merger, the proposal takes a voter from each group that it
+    // draws on. Two views need not agree on which of their nodes without a vote stay, and that must not keep their
+    // voters apart.
+    const groupsWithVoter = held.members.flatMap(({ id }) => (table.votesOf(id) > 0 ? groupOf(table, id) : []));
+    const isMerger = held.members.every(({ id }) => groupsWithVoter.includes(groupOf(table, id)));
     const kept = isMerger && votesIn(table, dropped) === 0 ? table.view.members : bestWithAllMembers(table);
     return shrink.kind === "none" && outweighs(table, held.members, kept);
   }

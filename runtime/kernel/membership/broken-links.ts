@@ -44,6 +44,7 @@ export class BrokenLinks {
 /** The directed links on which nothing arrives, among this node, the peers that it hears, and those that they hear. */
 function silentLinks({ self, peerList, memberOf }: PeerTable): Link[] {
   const alive = peerList.filter((peer) => peer.isAlive);
+  // The usual case: each live peer is a member, and reaches no more nodes than the view has besides itself.
   if (alive.every(({ id, reaches }) => memberOf.has(id) && reaches.size < memberOf.size)) return [];
 
   const unheard = peerList.filter(({ id, isAlive }) => !isAlive && alive.some(({ reaches }) => reaches.has(id)));

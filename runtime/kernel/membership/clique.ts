@@ -50,6 +50,7 @@ export function chooseClique({ order, linked, sharesView }: CliqueGraph, voting:
     const candidates = remaining.filter((index) => votes[index] !== 0);
     const voters = heaviestClique(candidates, adjacent, votes);
     const others = remaining.filter((index) => voters.every((voter) => adjacent[voter * size + index] === 1));
+    // Then the nodes without a vote are added. One that shares a view with a chosen voter outweighs all that do not.
     const weights = order.map(() => 1);
     for (const index of others)
       if (voters.some((voter) => sharesView(order[voter]!, order[index]!))) weights[index] = size;
@@ -79,10 +80,10 @@ function heaviestClique(nodes: readonly number[], adjacent: Uint8Array, weights:
       bound -= weights[candidates[i]!]!;
       steps += 1;
       if (steps > MAX_SEARCH_STEPS && best.length > 0) return;
-      const reachable = candidates[i]! * weights.length;
+      const rowOffset = candidates[i]! * weights.length;
       const next: number[] = [];
       for (let j = i + 1; j < candidates.length; j++) {
-        if (adjacent[reachable + candidates[j]!] === 1) next.push(candidates[j]!);
+        if (adjacent[rowOffset + candidates[j]!] === 1) next.push(candidates[j]!);
       }
       extend([...chosen, candidates[i]!], next);
     }

@@ -2,6 +2,8 @@
 //
 // Under partial connectivity, nodes may want views that others never accept. An excluded peer is left out of the
 // reachable set, so that all nodes choose without that pair.
+//
+// The reachable set is the list of peers with which this node would form a view. Its heartbeats announce that list.
 
 import { sameMembers } from "./agreement.ts";
 import type { MemberRef } from "./datagram.ts";
@@ -59,9 +61,9 @@ export class Exclusions {
    */
   #waitLimitMs(wanted: readonly MemberRef[]): number {
     const [proposerVotes, ...otherVotes] = wanted.map(({ id }) => this.#table.votesOf(id));
-    const holds = proposerVotes !== 0 && otherVotes.includes(0) ? 2 : 1;
-    const before = this.#table.peerList.filter((peer) => peer.id < this.#config.self).length;
-    return holds * this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
+    const holdPeriods = proposerVotes !== 0 && otherVotes.includes(0) ? 2 : 1;
+    const lowerIds = this.#table.peerList.filter((peer) => peer.id < this.#config.self).length;
+    return holdPeriods * this.holdLimitMs + lowerIds * this.#config.heartbeatIntervalMs;
   }
 
   /**

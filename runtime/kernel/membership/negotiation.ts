@@ -1,5 +1,9 @@
 // View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost
 // datagrams are resent.
+//
+// To hold a proposal is to leave it unanswered for now. agreement.ts has the state: the `own` proposal, the `held`
+// ones, and the one that is accepted and `awaited`. targets.ts chooses the view to aim for, and acceptance.ts says
+// which proposal is accepted.
 
 import type { EventCode } from "../event-codes.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
@@ -213,6 +217,7 @@ export class Negotiation {
     this.#port.note("peer-disagrees", text, peer.id);
   }
 
+  /** Proposes these members under a new number. `raises` counts how often a higher promise has forced a new number. */
   #propose(members: readonly MemberRef[], raises: number, nowMs: number): void {
     let promised = 0;
     for (const { id } of members) promised = Math.max(promised, this.#table.peers.get(id)?.promised ?? 0);
@@ -311,6 +316,10 @@ export class Negotiation {
     this.#port.send(id.proposer, { type: "refuse", incarnation, id, promised: this.#agreement.promised });
   }
 
+  /**
+   * Answers the held proposals, the one with the most votes first. One that is not acceptable yet stays held, until
+   * this node has promised its number to another, or the hold limit has passed.
+   */
   #respondToHeldProposals(nowMs: number): void {
     const best = [...this.#agreement.held].sort(
       (a, b) =>

@@ -3,6 +3,8 @@
 // The reachable set also omits live peers with which no view may be formed right now: a restarted member (the view
 // drops its earlier incarnation first), a member that moved to a view without this node, and a node that still shows a
 // view which this node has left.
+//
+// A peer "shows" the view that its heartbeats name. An incarnation is one run of a node's process.
 
 import { combineVotes, sameVotes } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";
@@ -82,7 +84,10 @@ export class PeerTable implements Connectivity {
     );
   }
 
-  /** True if the peer belongs in the reachable set. */
+  /**
+   * True if the peer belongs in the reachable set: it is alive, is not excluded, and is none of the cases in the
+   * header.
+   */
   #isUsable(peer: Peer, nowMs: number): boolean {
     const shown = peer.shown;
     if (!peer.isAlive || shown === undefined || peer.mustEvict || nowMs < peer.excludedUntilMs) return false;

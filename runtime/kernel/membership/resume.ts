@@ -46,7 +46,11 @@ export class ResumeCheck {
     if (same && this.#slicesLeft === 0 && peer.reaches.get(self) === incarnation) this.#confirmedBy.add(peer.id);
   }
 
-  /** Returns the state of the check. `goes-on`: the view is valid. `alone`: the others have moved on or are gone. */
+  /**
+   * Returns the state of the check. `alone`: a member has moved on to a view without this node, or no other member is
+   * left. `goes-on`: all members have confirmed the view. At the deadline, one confirmation is enough, and without any
+   * the node is alone.
+   */
   step(nowMs: number): "in-doubt" | "goes-on" | "alone" {
     if (this.#slicesLeft > 0 && nowMs >= this.#sliceEndMs) {
       this.#slicesLeft -= 1;

@@ -1,5 +1,8 @@
 // Chooses the next view to aim for. Failed members are removed before new nodes are admitted, so a join never delays a
 // failover.
+//
+// A clique is a set of nodes that all reach each other (clique.ts). A peer "shows" the view that its heartbeats name. A
+// voter is a node with a vote.
 
 import { chooseClique, type Voting, votesIn } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
@@ -31,7 +34,11 @@ export type ShrinkPlan =
 
 const NONE: ShrinkPlan = { kind: "none" };
 
-/** Computes which current members can stay together. */
+/**
+ * Computes which current members can stay together. Those that this node cannot reach are dropped. If a member reports
+ * the loss of a node that is still reachable here, either that node or a link has failed. The plan then waits until it
+ * is known which. For failed links, it keeps this node's clique.
+ */
 export function planShrink(graph: Connectivity): ShrinkPlan {
   const { view, self, reachableIds } = graph;
   const stay = view.members.filter((member) => member.id === self || reachableIds.has(member.id));

@@ -3,6 +3,9 @@
 //
 // A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote;
 // anything else leads to a new read. An arbiter failure can only make this partition wait.
+//
+// The arbiter is a register at a third site. Its content, the "lineage", names the last half that got the vote.
+// lineage.ts has the rule by which it may be replaced.
 
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";

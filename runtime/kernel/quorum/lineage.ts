@@ -7,6 +7,9 @@
 // - one of its members belongs to the registered half and has not adopted that view, which thus can never be
 //   established; then the register's previous state (`base`) counts.
 // The full argument is in README.md.
+//
+// A primary view is one that may commit changes, and its primary number is like a term in Raft. A member has "adopted"
+// a view once it has stored that view's log under the number. The view is "established" once all members have.
 
 import type { NodeId } from "../membership/view.ts";
 import { numberAfterRecovery } from "./era.ts";
@@ -66,6 +69,7 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   const isOld = half.adopted < held.base;
   if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
 
+  // The operator accepts the loss of the registered half's changes. The new primary number lies in a new era (era.ts).
   if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
   return { granted: false, code: "others-went-on", reason: formatSuccessor(held, (id) => `node ${id}`) };
 }

@@ -6,8 +6,9 @@ import type { OtherPartition } from "../watchdog/types.ts";
 import type { EffectiveQuorum } from "./effective.ts";
 
 /**
- * Describes which other nodes could have quorum without this one. It must count as `evaluateQuorum` does, or this node
- * could keep feeding its watchdog while the others take over.
+ * Describes which other nodes could have quorum without this one: their `votes`, the total (`all`) of which they need a
+ * majority, and which exact `half` is enough too. It must count as `evaluateQuorum` does, or this node could keep
+ * feeding its watchdog while the others take over.
  */
 export function otherPartitionOf(
   quorum: EffectiveQuorum,

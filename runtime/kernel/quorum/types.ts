@@ -1,4 +1,6 @@
 // The settings by which votes are counted.
+//
+// README.md in this directory explains the mechanisms: the arbiter, the last survivor and the unfenced mode.
 
 import type { NodeId } from "../membership/view.ts";
 

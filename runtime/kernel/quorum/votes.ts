@@ -8,6 +8,9 @@
 // A membership backend counts votes too, and both must agree. With an arbiter, exactly half of the votes are a quorum
 // only with its vote (lineage.ts). A fence is then not enough for one of two nodes, because the fenced node may have
 // committed changes with the arbiter.
+//
+// A store is the copy of the log on one disk, and is intact unless it is new, damaged or restored. An override is the
+// operator's acceptance of data loss (recovery.ts). README.md has the argument for each mechanism.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { configuredVotes, type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
@@ -173,7 +176,11 @@ function isOverridden(view: View, states: readonly VoterState[]): boolean {
   return !hasRunningMember(view) && states.some((state) => state.startOverride === true);
 }
 
-/** Why the cluster cannot start; undefined if it can, or is already running. */
+/**
+ * Why the cluster cannot start; undefined if it can, or is already running. A start waits in two cases, in which
+ * acknowledged changes could be missing: wait_for_all is set and a voter is absent, or a store is damaged and the
+ * intact ones are no majority. The operator's override lifts both. last-survivor.ts has an exception for two nodes.
+ */
 function startObstacle(
   config: EffectiveQuorum,
   view: View,

@@ -151,7 +151,11 @@ export class WatchdogLease {
     return others.map(({ id }) => ({ type: "tell", to: id, datagram }));
   }
 
-  /** The lease holds while the peers with expired grants cannot form a quorum. */
+  /**
+   * Whether the lease holds. With a shared disk, a recent read of a clear slot is enough. Otherwise the peers whose
+   * grants have expired must be unable to form a quorum. If no grant at all is valid, this node must also have been in
+   * its primary view within the lease, at a time when the others together had no quorum.
+   */
   #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
     if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
     const since = ({ id }: { readonly id: NodeId }) => this.#grantedMs.get(id) ?? Number.NEGATIVE_INFINITY;
