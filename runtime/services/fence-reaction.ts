@@ -6,6 +6,9 @@
 //
 // The node learns of its fence from the coordinator, from its cut-off mark in the configuration, from the storage
 // device (fencer/registrations.ts), or from what an earlier process has saved (fencer/memory.ts).
+//
+// The "ending" is the time from that news until the exit. The "mark" is `systole-cut-off`
+// (controller/fencing/cut-off.ts).
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { EXIT } from "../kernel/error-codes.ts";
@@ -62,6 +65,7 @@ export class FenceReaction {
       save: (memory) => this.#save(memory),
       history: () => router.fencer.history,
       call: (call) => deps.emit({ type: "plugin-call", kind: "fence-device", call }),
+      // True: the node was cut off from its storage, and not read as powered off.
       onCutOff: (why) => this.#begin(why, true),
     });
   }

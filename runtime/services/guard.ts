@@ -49,8 +49,10 @@ export interface GuardConfig {
 export function guardChange(config: GuardConfig, change: ProposedChange): Element | ConfigurationProblem {
   const { previous, next } = change;
   const isSame = childNamed(next, "configuration") === childNamed(previous, "configuration");
+  // Each check returns the text of its refusal, if it refuses.
   const guarded = refusedStatus(config, previous, next) ?? (isSame ? next : guardConfiguration(config, change));
   if (typeof guarded === "string") return { code: "protected", text: guarded };
+  // The change that stores the first key of a remote node also records that the node runs nothing.
   return change.request.id.startsWith(SECRET_REQUEST) ? withUnusedNodes(previous, guarded) : guarded;
 }
 
@@ -68,8 +70,9 @@ function guardConfiguration(
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
 
-  // Refuse a direct edit of a record that only the cluster writes (it has an `instead`). A node may write its own
-  // watchdog promise, and the records of the secrets that it stores.
+  // Refuse a direct edit of a record that only the cluster writes. Such a kind of record has the text `instead`, which
+  // tells the operator what to do. A node may still write its own watchdog promise (watchdog/README.md), and the
+  // records of the secrets that it stores.
   const targeted = new Set(request.edits.flatMap((edit) => targetedNames(edit, previous, next)));
   const isOwnPromise = ({ name, node }: SafetyRecord) =>
     name === WATCHDOG_PROMISE && node?.attributes["id"] === `${from}` && request.id.includes(OWN_REQUEST);
@@ -98,8 +101,8 @@ function guardConfiguration(
 const UNDO_OF_OLDER_CLIENT = /(^| \()undo of change \d+: /;
 
 /**
- * True if `cluster stop` is in effect, and keeps all services stopped. That command turns startup fencing off, which is
- * safe only while nothing may start.
+ * True if `cluster stop` is in effect (its property set, the hold, exists), and keeps all services stopped. That
+ * command turns startup fencing off, which is safe only while nothing may start.
  */
 function holdsServices(cib: Element): boolean {
   return holdOf(cib) !== undefined && propertiesOf(cib, lastWritten(cib)).stopAll;
@@ -158,6 +161,11 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
   return undefined;
 }
 
+/**
+ * Whether a client may make this change to a node's <node_state>. It may create a state only for a node that is
+ * recorded as running nothing, and delete one only if the node is down without services. Otherwise it must keep the
+ * membership attributes, and the history of each service that an absent node has left running.
+ */
 function mayChangeState(id: string, previous: Element, next: Element): boolean {
   const before = nodeState(previous, id);
   const after = nodeState(next, id);

@@ -60,7 +60,7 @@ class ClusterNode implements NodeMachine {
   readonly #shutdown: Shutdown;
   readonly #exitProbes: ExitProbes;
   /** Ends this node if it has survived its own fence. It also sees all calls of fence devices, and their outcomes. */
-  readonly #survivor: FenceReaction;
+  readonly #fenceReaction: FenceReaction;
   #isStopped = false;
 
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
@@ -75,7 +75,7 @@ class ClusterNode implements NodeMachine {
       respond: (to, requestId, outcome) => this.#requests.respond(to, requestId, outcome),
       report: (event) => this.#report(event),
       quorumChanged: (standing) => this.#quorumChanged(standing),
-      deviceOutcome: (id, outcome) => this.#survivor.registrations.outcome(id, outcome, this.#nowMs),
+      deviceOutcome: (id, outcome) => this.#fenceReaction.registrations.outcome(id, outcome, this.#nowMs),
       selfTerminate: (code, text, leavesCleanly) => {
         if (leavesCleanly) {
           const exit = this.#shutdown.dismiss(code, text);
@@ -105,7 +105,7 @@ class ClusterNode implements NodeMachine {
     });
     this.#shutdown = new Shutdown(config, this.#name, this.#router, options);
     const { runId, schedule } = config;
-    this.#survivor = new FenceReaction(config, this.#router, {
+    this.#fenceReaction = new FenceReaction(config, this.#router, {
       name: this.#name,
       epochMs: () => this.#epochMs,
       emit: (effect) => this.#isStopped || this.#effects.push(effect),
@@ -120,7 +120,7 @@ class ClusterNode implements NodeMachine {
     });
 
     this.#messages = new ServiceMessages(config, this.#router, {
-      survivor: this.#survivor,
+      survivor: this.#fenceReaction,
       remoteCalls: this.#remoteCalls,
       requests: this.#requests,
       onFailing: (from, cause) => this.#report(failingEvent(this.#nameOf(from), cause)),
@@ -208,7 +208,7 @@ class ClusterNode implements NodeMachine {
     const endingMs = earliest(
       this.#shutdown.deadlineMs(this.#nowMs),
       this.#exitProbes.deadlineMs(this.#nowMs),
-      this.#survivor.deadlineMs(),
+      this.#fenceReaction.deadlineMs(),
     );
     return earliest(this.#router.deadlineMs(), this.#records.deadlineMs(), this.#requests.deadlineMs(), endingMs);
   }
@@ -221,7 +221,7 @@ class ClusterNode implements NodeMachine {
     // Initialize in the first step.
     if (this.#epochOffsetMs === undefined) {
       this.#setClock(this.#config.epochMs);
-      this.#survivor.start(nowMs);
+      this.#fenceReaction.start(nowMs);
       this.#router.settle(nowMs);
     }
 
@@ -231,7 +231,7 @@ class ClusterNode implements NodeMachine {
       this.#requestShutdown();
 
     do this.#router.settle(nowMs);
-    while (!this.#isStopped && this.#survivor.advance(nowMs));
+    while (!this.#isStopped && this.#fenceReaction.advance(nowMs));
     this.#considerLeaving();
     return this.#effects;
   }
@@ -376,7 +376,7 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "executor", input });
         break;
       case "fence-device":
-        this.#survivor.registrations.outcome(input.id, input.outcome, this.#nowMs);
+        this.#fenceReaction.registrations.outcome(input.id, input.outcome, this.#nowMs);
         break;
       case "alert":
         this.#router.post({ part: "alerts", input });
@@ -442,7 +442,9 @@ class ClusterNode implements NodeMachine {
 
   #considerLeaving(): void {
     if (this.#isStopped) return;
-    const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#shutdown.decide(this.#nowMs);
+    const departure = this.#fenceReaction.isEnding
+      ? this.#fenceReaction.decide(this.#nowMs)
+      : this.#shutdown.decide(this.#nowMs);
     if (departure === undefined) return;
 
     // Before a clean exit, probe the unmanaged services: some may have been stopped by hand.
@@ -476,16 +478,16 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return;
     if (effect.type === "change-answer" && this.#records.onResponse(effect.requestId, effect.outcome)) return;
     if (effect.type === "cib" || effect.type === "standing") this.#records.clusterChanged();
-    if (effect.type === "operation-result") this.#survivor.onResult(effect.result);
+    if (effect.type === "operation-result") this.#fenceReaction.onResult(effect.result);
 
     const requested = watchdogCallOf(effect);
     if (requested !== undefined) this.#router.post({ part: "watchdogs", input: requested });
     else if (effect.type === "plugin-call" && effect.kind === "fence-device")
-      this.#survivor.registrations.request(effect.call, this.#nowMs);
+      this.#fenceReaction.registrations.request(effect.call, this.#nowMs);
     else this.#effects.push(effect);
 
     if (effect.type !== "plugin-abort" || effect.kind !== "fence-device") return;
-    this.#survivor.registrations.abort(effect.id);
+    this.#fenceReaction.registrations.abort(effect.id);
     this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
   }
 

@@ -26,6 +26,7 @@ export function verdictAfterLoss(
   view: View,
   isGranted: boolean,
 ): QuorumVerdict {
+  // Made-up states, in which every member has an intact log of one and the same primary view.
   const promised = { promisedPrimary: 1, promisedMembers: before.view.members, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
   const vote = { register: config.arbiter ?? "", number: Number(isGranted), text: "" };

@@ -217,7 +217,7 @@ export class Router extends Components {
       this.post({ part, input: { type: "standing", standing: quorumState } });
     }
     const coordinator = quorumState.established ? quorumState.coordinator : undefined;
-    this.#openGate(quorumState);
+    this.#updateActivation(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
     // The executor's list comes last, because it ends the coordinator's wait for this node.
     for (const part of coordinator === undefined ? [] : EXECUTING) this.post({ part, input: { type: "report-again" } });
@@ -227,9 +227,10 @@ export class Router extends Components {
 
   /**
    * Tells the executors whether they may activate (start or promote) resources. That needs a view that runs services,
-   * correct tickets, and the consent of the watchdog service.
+   * no ticket in the CIB that this node knows to be withdrawn or expired, and a watchdog lease if the others rely on
+   * this node's watchdog.
    */
-  #openGate(standing: QuorumState): void {
+  #updateActivation(standing: QuorumState): void {
     const mayStart = runsServices(standing) && !this.tickets.isOverstated;
     const allowed = this.watchdogs.gate(standing.established ? mayStart : undefined);
     const obstacle = standing.established && mayStart ? this.watchdogs.obstacle : undefined;
@@ -392,6 +393,7 @@ export class Router extends Components {
     else this.#deps.emit(effect);
   }
 
+  /** Routes an effect of one of the components that request CIB changes. */
   #fromRequester(requester: Requester, effect: RequesterEffect): void {
     switch (effect.type) {
       case "send":
@@ -420,8 +422,9 @@ export class Router extends Components {
         this.#deps.report(effect.event);
         break;
       case "gate":
-        if (this.kernel.standing !== undefined) this.#openGate(this.kernel.standing);
+        if (this.kernel.standing !== undefined) this.#updateActivation(this.kernel.standing);
         break;
+      // Sets or removes the attribute which says that nothing can fence the node (watchdog/marks.ts).
       case "mark": {
         const update = { name: UNFENCEABLE_ATTRIBUTE, value: effect.loss ?? null, dampeningMs: 0 };
         this.post({ part: "attributes", input: { type: "own", ...update, ...given({ remote: effect.remote }) } });

@@ -85,7 +85,7 @@ export class ServiceMessages {
         this.#deps.requests.respond(this.#config.self, message.requestId, message.outcome);
         break;
       default:
-        // Orders from a former coordinator are stale.
+        // Orders from a former coordinator are stale. A node that is ending after its fence obeys no orders.
         this.#aboutOperations(from, message, fromCoordinator && !this.#deps.survivor.isEnding);
     }
   }

@@ -167,6 +167,8 @@ export class Shutdown {
     const others = quorumState?.view.members.filter(({ id }) => id !== this.#config.self);
     // Only a primary view writes <nodes>, and no plan releases a node that is missing there.
     const isPlanned = isAdmitted && configuredNode(kernel.cib, `${this.#config.self}`) !== undefined;
+    // The others count on this node if a plan could release it, and some other member is not itself exiting for
+    // `systole cluster stop`.
     const isCountedOn =
       isPlanned && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
     if (quorumState?.primary === false && !isCountedOn && isIdle) {

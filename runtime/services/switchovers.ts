@@ -1,5 +1,6 @@
 // Predicts the switchovers and the stops of instances that a change would cause. It asks the scheduler, so constraints
-// on other resources count too.
+// on other resources count too. A switchover is a planned demotion of a primary, usually with the promotion of another
+// instance.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -34,7 +35,13 @@ export interface NamedTarget {
   readonly node: string;
 }
 
-/** The switchovers that a change of `cib` causes, excluding those that are planned anyway. */
+/**
+ * The switchovers that a change of `cib` causes, excluding those that are planned anyway. For each instance that would
+ * stay promoted without the change:
+ * - If it stays promoted, there is a switchover only if it restarts, or if the operator has named another node.
+ * - If it does not, there is one to each newly promoted node. Without such a node, there is still one if another
+ *   instance keeps running.
+ */
 export function switchoversOf(
   cib: Element,
   { running, changed }: Plans,
@@ -86,8 +93,8 @@ export function replicaStopsOf(plans: Plans, promoted: readonly Promoted[]): Rep
     const primariesIn = ({ placements }: Schedule) =>
       promotedNodes(placements.filter((placement) => baseId(placement.resource) === resource));
     const keepsPrimary = primariesIn(plans.changed).some((primary) => !stopping.includes(primary));
-    const isAsked = stopping.length > 0 && keepsPrimary && primariesIn(plans.running).includes(node);
-    return isAsked ? [{ resource, node, stopping }] : [];
+    const affectsReplicas = stopping.length > 0 && keepsPrimary && primariesIn(plans.running).includes(node);
+    return affectsReplicas ? [{ resource, node, stopping }] : [];
   });
 }
 

@@ -58,6 +58,7 @@ function admitExit({ previous, next }: CibChange, quorum: QuorumConfig, view: Vi
   const obstacle = twoNode ? fenceObstacle(next, nodes) : modeObstacle(choice, facts);
   const useCommand = refusal('To keep it by fencing, run "systole cluster quorum fence".');
   if (obstacle !== undefined) return modeObstacle(choice, { ...facts, cib: previous }) ? refusal(obstacle) : useCommand;
+  // The pair is in the mode `fence` already.
   if (twoNode) return next;
 
   // In the unfenced mode, a pair under `majority` already counts votes as under `fence`. So the mode can change at

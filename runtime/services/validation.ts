@@ -220,17 +220,17 @@ function problemsOf(
   const collision = addedNameCollision(next, previous, settings);
   if (collision !== undefined) return [...problems, { code: "invalid-value", text: collision }];
 
-  // Skip the checks of the quorum rules if this change records new ones (`isStep`): they were checked when they were
+  // Skip the checks of the quorum rules if this change records new ones: they were checked when they were
   // requested. Also, a file may ask for the mode `fence` before there is a device.
-  const isStep = JSON.stringify(recordedRules(next)) !== JSON.stringify(recordedRules(previous));
-  const impossible = isStep ? undefined : impossibleVotes(next, settings);
+  const recordsNewRules = JSON.stringify(recordedRules(next)) !== JSON.stringify(recordedRules(previous));
+  const impossible = recordsNewRules ? undefined : impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = (recordedRules(previous) ?? settings).acceptLoss
     ? undefined
     : refusedVoterChange(next, previous, wantedVotes(settings));
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
 
-  const lossy = isStep ? undefined : refuseLossy(quorumUnder(next, settings, moment));
+  const lossy = recordsNewRules ? undefined : refuseLossy(quorumUnder(next, settings, moment));
   // Refuse settings that can lose changes only if this change introduces them. The end of the unfenced mode does not
   // count as that: services/unfenced.ts decides whether the mode may end.
   const unfenced = isUnfenced(previous) && isUnfenced(next);

@@ -43,6 +43,7 @@ interface Announcement {
   readonly isUnavailable: boolean;
 }
 
+/** Fixed options for `readHistory`, of whose result only the activity is used here. */
 const HISTORY = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 
 export class Degradations {
@@ -96,6 +97,7 @@ export class Degradations {
 
       const last = before.get(resource);
       const promoted = activity.role === "Promoted";
+      // A degradation can only go from planned to unplanned, never back. A new one is presumed planned until tested.
       const wasPlanned = last === undefined || last.recheckAtMs !== undefined;
       const isPlanned = wasPlanned && (degraded === undefined || isExpected(resource, promoted));
       const recheckAtMs = isPlanned ? nowMs + RECHECK_MS : undefined;

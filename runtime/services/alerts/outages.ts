@@ -31,6 +31,7 @@ export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinute
       (member) => primitives.get(member.id)?.isManaged ?? (member.managed && !member.maintenance),
     );
 
+    // If only unmanaged primitives are down, the entry is marked, and neither begins an outage nor ends one.
     const reason = maintenance ? undefined : reasonOf(resource, managed, primitives);
     if (reason !== undefined) return [{ resource: resource.id, reason }];
 

@@ -1,5 +1,5 @@
 // Decides whether an outage or a degradation is an expected effect of planned work, for the availability record, the
-// alerts and the status. See docs/internals/replicated-state.md.
+// alerts and the status. See docs/internals/replicated-state.md#planned-work.
 //
 // A trigger is a change on which the cluster acts (triggers.ts). A request is a planned trigger, such as a change of
 // the configuration. A procedure is a command with several steps: `systole patch`, or a command that marks its
@@ -149,6 +149,11 @@ export class PlannedWork {
     return epochMs - lastEpochMs < CATCH_UP_MS && epochMs - endEpochMs < SLOW_MS;
   }
 
+  /**
+   * Whether a request explains the operations of this primitive. It does not if anything has failed since the request.
+   * Nor does it while the primitive recovers from an earlier failure, unless the request is the repair itself, such as
+   * a cleanup.
+   */
   #isRequested(id: string, epochMs: number): boolean {
     if (this.#hasFailed || !this.#trigger?.isPlanned) return false;
     return this.#trigger.isRepair === true || !this.isRecovering(id, epochMs);
@@ -222,6 +227,7 @@ export class PlannedWork {
     return this.#cib && nodeBeingPatched(this.#cib, epochMs);
   }
 
+  /** The resources that a procedure has marked with a lease which has not expired. */
   #leased(epochMs: number): string[] {
     return this.#cib === undefined ? [] : leasedResources(this.#cib, epochMs);
   }

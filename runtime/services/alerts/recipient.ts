@@ -106,6 +106,11 @@ export class Recipient {
     else if (first !== undefined) this.#begin("alert", first);
   }
 
+  /**
+   * Handles the outcome of a call. A failed item is tried again after a pause, up to `MAX_ATTEMPTS` times. It is given
+   * up at once if the recipient has refused it, or is a Pacemaker alert agent. If the endpoint is gone, the whole queue
+   * is dropped.
+   */
   outcome(outcome: AlertOutcome, nowMs: number): void {
     const item = this.#call?.item;
     this.#call = undefined;

@@ -31,6 +31,7 @@ export interface Trigger {
   readonly isImprovement?: boolean;
   /** A cleanup or the return of a node, which brings back what has failed. */
   readonly isRepair?: boolean;
+  /** A node has joined. */
   readonly isReturn?: boolean;
   /** Completes "after ...". */
   readonly text: string;
@@ -91,6 +92,12 @@ function isRequested(before: Element, cib: Element): boolean {
   return !(isSingle && isByAgent({ who })) && !differsOnlyInRecords(before, cib);
 }
 
+/**
+ * What the change of one <node_state> means. A node that is lost unexpectedly is a failure, and one that joins is a
+ * planned trigger. On a node that stays, a fail count that is set is a failure. A change of one of `REQUESTS`, or the
+ * removal of a fail count by a cleanup, is a planned trigger. Otherwise a change of any attribute that can move
+ * resources is an unplanned trigger.
+ */
 function readNodeChange(cib: Element, earlier: Element | undefined, state: Element): CibChange {
   const operations = changedHistories(earlier, state).flatMap(lastOperationOf);
   const quiet = { trigger: undefined, failures: [], operations };

@@ -100,7 +100,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   #count = 0;
   #reachable: { readonly yes: boolean; readonly text: string; readonly checkedMs: number } | undefined;
   /** The content of the register, as last read. */
-  #held: Lineage | undefined;
+  #registerContent: Lineage | undefined;
   /** The state of a requested check. A check that began before the request does not satisfy it. */
   #request: "due" | "running" | undefined;
   #lastReported = "";
@@ -129,7 +129,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     if (register === undefined && !isNamed) return undefined;
     const votes = register !== undefined;
     const reachable = this.#reachable;
-    const held = this.#held;
+    const held = this.#registerContent;
     const isOurs = votes && held?.register === register && held.claim !== SET_UP;
     const texts = [
       votes ? "the arbiter has a vote" : "the arbiter has no vote now",
@@ -294,15 +294,21 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     return all % 2 === 0 ? undefined : `the number of votes (${all}) is odd, so there can be no tie`;
   }
 
+  /**
+   * Acts on a reading of the register, if this node may decide. An arbiter with a vote loses it if there is an
+   * obstacle, if the register is not the committed one, or if it names a later primary view than the present one. An
+   * arbiter without a vote gets a fresh register, unless there is an obstacle.
+   */
   #evaluate(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
-    this.#held = read === undefined ? undefined : parseLineage(read.text);
+    this.#registerContent = read === undefined ? undefined : parseLineage(read.text);
     if (!this.#mayDecide) return;
     const register = committedArbiter(this.#cib);
     const obstacle = this.#obstacle;
     if (register !== undefined) {
       if (obstacle !== undefined) this.#revokeVote(obstacle);
-      else if (this.#held?.register !== register) this.#revokeVote("its register has lost its state, or was replaced");
-      else if (this.#held.number > (this.#quorumState?.primaryNumber ?? 0))
+      else if (this.#registerContent?.register !== register)
+        this.#revokeVote("its register has lost its state, or was replaced");
+      else if (this.#registerContent.number > (this.#quorumState?.primaryNumber ?? 0))
         this.#revokeVote(
           "its register is ahead of the cluster: a vote was granted but not used, or this cluster was restored from a backup",
         );
@@ -316,9 +322,10 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     if (wanted?.arbiter === undefined || quorumState === undefined) return;
 
     const { cluster } = wanted.arbiter;
-    if (read !== undefined && this.#held?.cluster !== cluster) {
+    if (read !== undefined && this.#registerContent?.cluster !== cluster) {
       this.#nextMs = nowMs + CHECK_INTERVAL_MS;
-      const whose = this.#held === undefined ? "something else" : `the cluster ${this.#held.cluster}`;
+      const whose =
+        this.#registerContent === undefined ? "something else" : `the cluster ${this.#registerContent.cluster}`;
       const text = `The arbiter's register belongs to ${whose}, so it is left alone and the arbiter gets no vote. Give this cluster a register of its own.`;
       this.#emitOnce("arbiter-foreign", text, "error");
       return;

@@ -37,6 +37,7 @@ export interface Waiter {
 interface HeldUpdate {
   readonly update: Update;
   readonly nodeId: NodeKey;
+  /** It has replaced an uncommitted update with another value, so only a receipt can prove its commit. */
   readonly followsAnother: boolean;
   /** The number of the receipt that was requested in this view, if any. */
   receipt: number | undefined;

@@ -86,6 +86,7 @@ function cleanUpNode(
   for (const resource of isAway ? [] : forgotten)
     context.send(node.id, { type: "history-clear", resource, ...given({ release }) });
 
+  // The resources whose fail counts are cleared. Undefined stands for all.
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
   // A released service that is still configured would otherwise count as stopped where probes are disabled.
   const isProbed = (resource: string) => !isAway && (!release || isConfigured(cib, resource));

@@ -1,4 +1,5 @@
-// Reconciles the nodes of the CIB with the view: their admission, votes and states.
+// Reconciles the nodes of the CIB with the view: their admission, votes and states. node-states.md explains these
+// states, and what an open incarnation is.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
@@ -54,7 +55,8 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
     const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
     const unfenced = admission.unfenced(node.id, member?.incarnation ?? Number(recorded ?? 0));
-    // A cut-off member that will read its mark and exit counts as fenced already.
+    // A member that was cut off from its storage will read that in the configuration, and exit (fencing/cut-off.ts). So
+    // it counts as fenced already.
     const isEnding = context.primary && unfenced !== undefined && endsByItself(context.writer.working, member);
     const fenced = isEnding ? member?.incarnation : fences.lastOff(node.id);
     const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
@@ -72,11 +74,11 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
       context.onLoss(node, before);
   }
 
-  /** Sets or removes `systole-fence-waits`, by which the scheduler blocks a resource instead of planning a fence. */
   markWaitingFences(admission, context);
   if (context.primary) for (const node of nodes) recordOpenIncarnation(node, incarnations, context);
 }
 
+/** Sets or removes `systole-fence-waits`, by which the scheduler blocks a resource instead of planning a fence. */
 export function markWaitingFences(admission: Admission, context: ControllerContext): void {
   const edits = admission.waitEdits();
   if (edits.length === 0) return;
@@ -85,7 +87,10 @@ export function markWaitingFences(admission: Admission, context: ControllerConte
   context.replan("a fence has begun or ceased to wait");
 }
 
-/** Writes `systole-open`, and logs a restart. The open incarnation advances only once that restart is settled. */
+/**
+ * Writes `systole-open`, the earliest incarnation of the node that may have left services running, and logs a restart.
+ * After a restart, the record advances to the new incarnation only once the probes have answered (the stage "settled").
+ */
 function recordOpenIncarnation(node: ConfiguredNode, incarnations: OpenIncarnations, context: ControllerContext): void {
   const { writer } = context;
   const restart = context.restartOf(node.id);

@@ -197,7 +197,10 @@ export function nextStep(cib: Element, file: WantedVoters, present: readonly Nod
 
 /**
  * The next quorum rules on the way to `wanted`. Only a majority changes the rules, so that every half has a member
- * which is at most one step behind.
+ * which is at most one step behind. `acceptLoss` waives that.
+ *
+ * A new mode is reached by way of `changing`. The wanted expected votes are left out as long as these members would
+ * lose their quorum by them, or, without `acceptLoss`, as long as they are fewer than the voters have.
  */
 function nextRules(rules: QuorumRules, wanted: QuorumRules, votes: Votes, present: readonly NodeId[]) {
   const { expectedVotes = totalVotes(votes), acceptLoss } = wanted;
@@ -245,17 +248,17 @@ export function stepTowards(
   twoNode: boolean,
 ): { readonly votes: Votes | undefined; readonly pair: string | undefined } {
   // The pair of the present list and of the next one, if that list has exactly two votes.
-  const [leaves, reaches] = [committed, next].map((votes) => {
+  const [presentPair, nextPair] = [committed, next].map((votes) => {
     const ids = [...(votes ?? [])].flatMap(([id, count]) => Array.from({ length: count }, () => id));
     return twoNode && ids.length === 2 ? ids.sort((a, b) => a - b).join(" ") : undefined;
   });
 
   // From three votes to two: first name the pair, then take the vote away.
-  if (reaches !== undefined && totalVotes(committed) > 2)
-    return pair === reaches ? { votes: next, pair: undefined } : { votes: undefined, pair: reaches };
+  if (nextPair !== undefined && totalVotes(committed) > 2)
+    return pair === nextPair ? { votes: next, pair: undefined } : { votes: undefined, pair: nextPair };
   // End a joint state before any further step. From two votes to three, the pair is committed with the new vote.
   if (pair !== undefined || next === undefined) return { votes: undefined, pair: undefined };
-  return { votes: next, pair: leaves };
+  return { votes: next, pair: presentPair };
 }
 
 /** `suffix` ends the id of the pair. An undefined value deletes it. */

@@ -129,7 +129,11 @@ function withoutEnded(resource: Element, reported: Element): Element {
   return withChildren(resource, entries);
 }
 
-/** The node's history if it has newer entries, without old ones that the status has dropped. */
+/**
+ * The history that the node has `reported`, if it has a pending entry or one whose call id is above `newest`, the
+ * highest that the status has for this node. Older entries that the status lacks are left out, because a cleanup has
+ * deleted them.
+ */
 function newerHistory(recorded: Element | undefined, reported: Element, newest: number): Element | undefined {
   const isNew = (entry: Element) => callIdOf(entry) > newest || callIdOf(entry) === PENDING_CALL_ID;
   if (!reported.children.some(isNew)) return undefined;

@@ -32,6 +32,7 @@ export class ServiceProgress {
     const isStopped = action === "stop" ? result === OCF.ok : action === "monitor" && result === OCF.notRunning;
     if (isStopped && intervalMs === 0) this.forget(resource.id);
 
+    // The note is a meta attribute of the operation, which history.ts copies to the history.
     const isNoted =
       (action === "stop" || action === "monitor") && !isStopped && this.#stages.get(resource.id) !== "running";
     return isNoted ? { ...operation, meta: { ...meta, [PROGRESS_NOTE]: stage } } : operation;

@@ -3,6 +3,9 @@
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
+//
+// A veto asks the agent whether a switchover is safe. A stray copy is a service that runs although the cluster has not
+// started it (../calls.ts).
 
 import type { Placement } from "../../../sdk/mod.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
@@ -107,6 +110,13 @@ export class Requests {
     }
   }
 
+  /**
+   * Begins the request, refuses it, or leaves it waiting. The call is modelled on the resource's latest operation, so a
+   * resource without one is refused, except for the stop of a stray copy.
+   *
+   * A veto or a monitor changes nothing, and waits only until the resource is idle. Any other request needs a primary
+   * view too: it waits while a view forms, and is refused without quorum.
+   */
   #begin(pending: PendingRequest, isPrimary: boolean | undefined, nowMs: number): void {
     const { request, deadlineMs } = pending;
     const { nodeName, resources } = this.#deps;
@@ -118,7 +128,7 @@ export class Requests {
 
     const state = this.#instanceOf(request.resource);
     const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : state?.latest;
-    const isAction = request.verb !== "veto" && request.verb !== "monitor";
+    const mayChangeService = request.verb !== "veto" && request.verb !== "monitor";
 
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
@@ -126,14 +136,14 @@ export class Requests {
       this.#refuse(pending, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
     } else if (stray !== undefined && state.active) {
       this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
-    } else if (isAction && isPrimary === false) {
+    } else if (mayChangeService && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
     } else if (request.verb === "reload" && isIdle(state) && !state.active) {
       this.#refuse(pending, "stopped", `${request.resource} has stopped on ${nodeName} meanwhile.`);
-    } else if (isIdle(state) && (!isAction || isPrimary === true)) {
+    } else if (isIdle(state) && (!mayChangeService || isPrimary === true)) {
       const id = this.#deps.occupy(state, deadlineMs + ABORT_GRACE_MS);
       pending.call = { id, state };
-      if (isAction) state.observed = undefined;
+      if (mayChangeService) state.observed = undefined;
 
       const { resource, meta, parameters } = basis;
       const call: AgentCall = {

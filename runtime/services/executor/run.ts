@@ -17,6 +17,8 @@
 // configuration. So the reload counts as done, and keeps the error as its reason (model/history/failed-reload.ts).
 //
 // The time that the sandbox needs to start extends the deadline, because a slow machine is no failure of the service.
+//
+// README.md has the terms and an example.
 
 import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
@@ -159,6 +161,7 @@ export class OperationRun {
     const verb = verbOf(this.operation.action);
     if (verb === undefined) {
       const reason = `no agent has an action ${this.operation.action}`;
+      // 3 is the OCF code for "unimplemented".
       return { next: "end", exit: { rc: 3, status: "error", reason } };
     }
     this.#phase = "action";
@@ -179,6 +182,7 @@ export class OperationRun {
     if (this.#phase === "precheck") return this.#act(nowMs);
 
     this.#lastRead = reason;
+    // The time for another try: the pause, twice the duration of this call, and a margin.
     const neededMs = this.#pauseMs + 2 * (nowMs - this.#calledMs) + READ_BACK_MAX_MS / 2;
     const isLast = !this.#hasActed && nowMs + neededMs >= this.#deadlineMs;
     return isLast ? { next: "end", exit: { rc: OCF.genericError, status: "error", reason } } : this.#pause(nowMs);
@@ -265,6 +269,12 @@ export class OperationRun {
     return this.#call("monitor", nowMs);
   }
 
+  /**
+   * Judges one monitor of the read-back. The operation succeeds as soon as its goal is read, whatever the action has
+   * returned. It fails at once if the stop had failed too, or if the error or the state is final. Otherwise the
+   * read-back goes on, and the action is repeated if it had no response, or if it is a stop and the service stays
+   * failed.
+   */
   #afterReadBack(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) return SUCCESS;
@@ -287,7 +297,7 @@ export class OperationRun {
 
     // The action had no response and has not reached its goal, so it is repeated after the pause.
     if (this.#isUnanswered && outcome.outcome === "state") {
-      if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
+      if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#unansweredTwice() };
       this.#phase = "action";
     }
 
@@ -320,7 +330,7 @@ export class OperationRun {
    * The failure of an action that had no response twice, and is better tried on another node. A stop never ends this
    * way: it is repeated until its timeout.
    */
-  #diedTwice(): ExitStatus {
+  #unansweredTwice(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `${action} of ${resource.id} had no answer twice; last read: ${this.#lastRead}`;
     return { rc: OCF.genericError, status: "error", reason };

@@ -97,7 +97,10 @@ export class Timetable {
     this.recheck(state, nowMs);
   }
 
-  /** Moves the resource's most frequent monitor forward to the time that was requested. */
+  /**
+   * Moves the resource's most frequent monitor forward to the time that was requested. The agent's own request keeps a
+   * minimum pause; that for an event does not.
+   */
   recheck({ recheckAtMs = Infinity, eventAtMs = Infinity, recurring }: ResourceState, nowMs: number): void {
     const dueMs = Math.min(Math.max(recheckAtMs, nowMs + MIN_RECHECK_PAUSE_MS), Math.max(eventAtMs, nowMs));
     if (dueMs === Infinity) return;

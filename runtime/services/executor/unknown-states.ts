@@ -24,8 +24,8 @@ import { stateCode } from "./ocf.ts";
 import type { ResourceState } from "./resource-state.ts";
 
 /**
- * A probe that begins within this time after a release counts as the probe of that release. One follows every release,
- * unless the resource is deleted.
+ * `systole resource release` is followed by a probe, unless the resource is deleted. A probe that begins within this
+ * time after the release counts as that probe.
  */
 const RELEASE_MS = 60_000;
 

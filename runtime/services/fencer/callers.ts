@@ -91,6 +91,7 @@ export class Callers {
       (id) => (id === self || !isLocal) && mayCall(this.nameOf(id), device, target, want),
     );
 
+    // A member that has not failed has the index -1, and so sorts first.
     const failed = this.#failedCallers.get(keyOf(device, target)) ?? [];
     return candidates.sort(
       (a, b) =>

@@ -145,6 +145,8 @@ function delaysAt(swapMs: number, setup: RaceSetup): RaceDelays {
     higherMs: detectionTimeoutMs + higher * lengthMs,
   });
 
+  // The turns of the lower and the higher id, counted from 0. They go from (0, 1) by way of (2, 1) and (2, 0) to (1,
+  // 0).
   if (swapMs <= 0) return turns(0, 1);
   if (swapMs < stepMs) return turns(2, 1);
   return swapMs < 2 * stepMs ? turns(2, 0) : turns(1, 0);

@@ -41,25 +41,25 @@ export class FencedNodes {
     { id: node, incarnation }: NodeIncarnation,
     nowMs: number,
   ): readonly (StillAlive | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation })[] {
-    const off = this.#fenced.get(target);
-    if (off?.incarnation !== incarnation) return [];
-    const device = deviceIds(off.level);
+    const fenced = this.#fenced.get(target);
+    if (fenced?.incarnation !== incarnation) return [];
+    const device = deviceIds(fenced.level);
     const about = { type: "still-alive", node, incarnation, device } as const;
 
     // A node that was fenced by its watchdog may rightly be alive: it has stopped its resources instead of being reset.
-    if (onlyWatchdogs(off.level)) return [];
+    if (onlyWatchdogs(fenced.level)) return [];
 
-    const isCutOff = isStorageLevel(off.level);
+    const isCutOff = isStorageLevel(fenced.level);
 
     // A cut-off node must reboot before it is treated like any member, so it is told again to terminate.
-    if (isCutOff && nowMs - (off.aliveSinceMs ?? nowMs) >= SURVIVOR_MS) off.aliveSinceMs = undefined;
+    if (isCutOff && nowMs - (fenced.aliveSinceMs ?? nowMs) >= SURVIVOR_MS) fenced.aliveSinceMs = undefined;
 
-    const isFirst = off.aliveSinceMs === undefined;
-    off.aliveSinceMs ??= nowMs;
-    const isStaying = nowMs - off.aliveSinceMs >= SURVIVOR_MS;
+    const isFirst = fenced.aliveSinceMs === undefined;
+    fenced.aliveSinceMs ??= nowMs;
+    const isStaying = nowMs - fenced.aliveSinceMs >= SURVIVOR_MS;
     if (isStaying) this.#fenced.delete(target);
 
-    const text = isFirst ? this.#trust.contradicted(off.level, target) : formatFalseOff(device, target);
+    const text = isFirst ? this.#trust.contradicted(fenced.level, target) : formatFalseOff(device, target);
     const alive: StillAlive = { ...about, isStaying, text };
     return [
       ...(isFirst || isStaying ? [alive] : []),

@@ -1,4 +1,5 @@
-// Selects the fencing levels that are usable now, and merges fence requests.
+// Selects the fencing levels that are usable now, and merges fence requests. A level is a list of devices that must all
+// succeed. README.md has the other terms.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -50,11 +51,15 @@ function missingDevice(cib: Element | undefined, target: string, moment: Moment 
     : `its fence device ${stopped} is stopped, and no other can be used; start it with "systole resource start ${stopped}"`;
 }
 
+/** The devices of the level that switch power, without those that cut a node off from its storage. */
 function withPower(level: readonly LevelEntry[]): readonly LevelEntry[] {
   return level.filter(({ device }) => !device.cutsOff);
 }
 
-/** Merges a request into the running fence, if that satisfies it. A power-on never satisfies "off" or "reboot". */
+/**
+ * Merges a request into the running fence. Returns false if a new fence is needed, which is the case only if the
+ * running action is "on" and the request is "off" or "reboot".
+ */
 export function tryMergeRequest(running: Fence, { action, byHand }: FenceOrder): boolean {
   if (running.action === "on" && action !== "on") return false;
   // "off" overrides "reboot": a node that must stay down may not come back.

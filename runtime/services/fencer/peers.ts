@@ -1,5 +1,6 @@
 // Shares the coordinator's fence history and pending fences with the members, so that they keep their monitors off busy
-// devices, know the cause of a fence, and can finish a reboot after a takeover.
+// devices, know the cause of a fence, and can finish a reboot after a takeover. A power-on is the second half of a
+// reboot (power-ons.ts).
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
@@ -64,7 +65,8 @@ export class FencerPeers {
     const { from, report, atMs } = this.#received;
     this.#isCoordinator = coordinator === this.#self;
     if (this.#isCoordinator) {
-      // A member may have missed a report while it was away, even the final one.
+      // A member may have missed a report while it was away, even the final one. Clearing the fingerprint sends the
+      // report again.
       if (this.#hasReported) this.#reported = "";
       this.sendRecords(records);
     } else {

@@ -4,6 +4,9 @@
 // The coordinator may order an unfencing without knowing of a cut-off: the coordinator that fenced may have been lost
 // before it committed the cut-off mark, or may have had no quorum. So before each unfencing but the first, the node
 // asks the device whether its key is still registered.
+//
+// The memory is what the node saves of its keys and its cut-off for one boot (memory.ts). See "Storage fencing" in
+// README.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -112,6 +115,11 @@ export class Registrations {
     return history().findLast(({ target, action, state }) => target === name && action !== "on" && state === "done");
   }
 
+  /**
+   * Handles an unfencing. It is refused if the node is already stopping after a fence, or knows that it was cut off.
+   * The first unfencing with a device in this boot goes straight to that device. Any later one begins with a reading of
+   * the remembered key.
+   */
   #unfence(call: DeviceCall, nowMs: number): void {
     if (this.#deps.memory().ending === undefined) this.followConfirmation();
     const { registrations, cutOff, ending } = this.#deps.memory();

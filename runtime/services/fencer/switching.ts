@@ -2,7 +2,8 @@
 //
 // Each call gets all the remaining time, as in Pacemaker, so that a slow agent can finish. A retry follows only an
 // early failure, or a command without effect. A reading counts only after the command has returned, because some
-// devices read "off" as soon as it is queued.
+// devices read "off" as soon as it is queued. The settle time is how long a machine may still run after its device
+// reads "off" (README.md).
 
 import { assert } from "../../kernel/assert.ts";
 import { backoff } from "../../kernel/backoff.ts";

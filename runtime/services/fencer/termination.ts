@@ -1,4 +1,5 @@
-// Tells a target that is cut off from its storage but still reachable to terminate, and waits for its silence.
+// Tells a target that is cut off from its storage but still reachable to terminate, and waits for its silence. Such a
+// target may still run whatever needs no storage, such as a virtual IP. See "Storage fencing" in README.md.
 
 import type { NodeIncarnation } from "../../kernel/messages.ts";
 import type { FencerEffect } from "./contract.ts";

@@ -56,7 +56,7 @@ export interface StillAlive {
   readonly incarnation: Incarnation;
   readonly device: string;
   readonly text: string;
-  /** The incarnation has stayed alive, and is treated like any member from here on. */
+  /** The incarnation is not expected to terminate any more, and is treated like any member from here on. */
   readonly isStaying: boolean;
 }
 

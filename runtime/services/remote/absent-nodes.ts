@@ -1,5 +1,6 @@
 // Dials the remote nodes that are silent or down, or that this member has failed to reach, and reports each answer. The
-// coordinator thus knows who can take a node over, and when one is back.
+// coordinator thus knows who can take a node over, and when one is back. To dial is to open a link to the node's
+// daemon, without taking the node over.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

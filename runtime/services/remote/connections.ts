@@ -1,5 +1,6 @@
 // The connections to remote nodes that this member owns. To the member's executor, this class is the resource agent
 // `ocf:pacemaker:remote`: a start opens a session (session.ts), a monitor reads its state, and a stop closes it.
+// docs/internals/remote-nodes.md has the terms.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";

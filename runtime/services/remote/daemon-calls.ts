@@ -1,5 +1,6 @@
 // Runs the agent calls that a remote node's daemon gets from its owner (the member that holds the connection). Each
-// call runs only once, even if the owner repeats it after a broken link, or the next owner replays its operation.
+// call runs only once, even if the owner repeats it after a broken link, or the next owner replays its operation. See
+// "No operation is lost or run twice" in docs/internals/remote-nodes.md.
 
 import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, TAKES_UNKNOWN } from "../calls.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
@@ -62,6 +63,7 @@ export class DaemonCalls {
     return [...this.#running.values()].some(({ call }) => ACTIVATIONS.has(call.verb));
   }
 
+  /** The operations whose results are not known to be committed. The next owner replays them. */
   get unsettled(): Operation[] {
     return [...this.#unsettled.values()].flatMap(({ operation }) => operation ?? []);
   }
@@ -133,6 +135,7 @@ export class DaemonCalls {
     if (ownerId !== undefined) this.#deps.send({ type: "diagnosis", callId: ownerId, text });
   }
 
+  /** Forgets a resource's last operation, because its result is committed. */
   settle(resource: string, transitionKey: string): void {
     if (this.#unsettled.get(resource)?.operation?.transitionKey === transitionKey) this.#unsettled.delete(resource);
   }

@@ -56,8 +56,8 @@ export class DaemonLease {
   }
 
   /**
-   * Whether a start or promotion may run. That takes a lease if the cluster may have a promise. `needsLease`: the owner
-   * knows of a promise.
+   * Whether a start or promotion may run. It needs a lease whenever the cluster may rely on this watchdog: if the owner
+   * knows of a promise (`needsLease`), or if the daemon has held a lease, which may have led to one.
    */
   allowsActivation(needsLease: boolean): boolean {
     return !this.#isResetting && (this.#lease !== undefined || !(needsLease || this.#hasHeldLease));

@@ -1,4 +1,5 @@
-// What the <node_state> of a remote or guest node records about its connection. Its id is the node's name.
+// What the <node_state> of a remote or guest node records about its connection. Its id is the node's name. The owner is
+// the member that holds the connection, and an epoch numbers each ownership (docs/internals/remote-nodes.md).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -49,6 +50,7 @@ const ownerIn = memoize(({ attributes }: Element): RemoteOwner => {
   return { member, incarnation, epoch };
 });
 
+/** The highest epoch that a coordinator has issued for the node, or 0. */
 export function issuedEpoch(cib: Element, name: string): number {
   return Number(remoteState(cib, name)?.attributes[ISSUED_EPOCH]) || 0;
 }

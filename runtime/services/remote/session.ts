@@ -2,7 +2,8 @@
 // calls go over a link.
 //
 // A broken link only delays the calls. The owner reports a silence, and the coordinator decides what it means
-// (controller/remote/ownership.ts). Only the crash of the daemon is a loss at once.
+// (controller/remote/ownership.ts). Only the crash of the daemon is a loss at once. docs/internals/remote-nodes.md has
+// the terms: daemon, owner, epoch, dial and attach.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -64,7 +65,10 @@ export class RemoteSession {
   readonly #link: Link;
   readonly #executor: RemoteExecutor;
   readonly #calls = new Map<number, OpenCall>();
-  /** The operations that the daemon remembers, by the id of their result. */
+  /**
+   * The state-changing operations whose results are not committed yet, by the id of their result. The daemon remembers
+   * them for the next owner, until it is told of the commit.
+   */
   readonly #unsettled = new Map<number, Operation>();
   #daemon: Attached | undefined;
   /**
@@ -261,6 +265,14 @@ export class RemoteSession {
     }
   }
 
+  /**
+   * Handles the daemon's answer to an attach. What follows depends on which daemon answers:
+   * - The first one, the same one, or the next after an announced restart: the session goes on, and repeats its open
+   *   calls.
+   * - A new daemon after a reboot: the session ends, because nothing runs there any more. See `#outlastsReboot` for the
+   *   exception.
+   * - A new daemon without either: the old one has crashed, and the node is lost.
+   */
   #attached(daemon: Attached): void {
     const before = this.#daemon;
     const isBooted = compareBoots(before?.boot, daemon.boot) === "rebooted";
@@ -316,6 +328,7 @@ export class RemoteSession {
     if (this.#daemon === undefined) this.#deps.onConnected(`its daemon has accepted a newer connection, from ${owner}`);
   }
 
+  /** The daemon was told to stop. Sets the attribute `shutdown`, so that the cluster moves its services away. */
   #leaving(): void {
     const { remote } = this.#session;
     // If its connection is in maintenance too, no detach will follow.
@@ -422,7 +435,8 @@ export class RemoteSession {
   #sendCall(open: OpenCall): void {
     const { message } = open;
     // Outside a primary view, hold back a start or promotion, even a repeated one: the daemon may never have received
-    // it, and would begin it now.
+    // it, and would begin it now. The silence is counted only in a primary view, so `isCounting` tells whether this is
+    // one.
     open.isHeld = message.type === "call" && ACTIVATIONS.has(message.call.verb) && !this.#silence.isCounting;
     if (open.isHeld) return;
 

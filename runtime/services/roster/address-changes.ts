@@ -2,7 +2,8 @@
 //
 // New addresses are first pending: all nodes use them beside the old addresses. They take effect only when every
 // member has received datagrams by way of them, so a wrong address cuts no node off. The old addresses stay in use
-// until every node has rewritten its configuration file.
+// until every node has rewritten its configuration file. A link is one of the networks between the nodes, and a route
+// is a pair of source and destination addresses. See "A change of address" in docs/internals/roster.md.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameLinks, type NodeList, transportAddress } from "../../model/node-list.ts";

@@ -1,4 +1,5 @@
-// Applies the roster to the controller: which nodes it manages, and the CIB entries of added and removed ones.
+// Applies the roster (the replicated node list, docs/internals/roster.md) to the controller: which nodes it manages,
+// and the CIB entries of added and removed ones.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

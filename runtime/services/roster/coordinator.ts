@@ -1,5 +1,5 @@
 // Decides the next change of the roster, the quorum mode or the key on the coordinator, from a command or from the
-// members' files.
+// members' files. The roster is the replicated node list (docs/internals/roster.md).
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
@@ -61,6 +61,10 @@ export function automaticChange(situation: DecisionInput): Decision | undefined 
   return change && { ...change, edits: [...change.edits, ...(rules?.edits ?? [])] };
 }
 
+/**
+ * The first of these changes that is due: the first roster, one that follows the files, the record of differing files,
+ * a step of an address change, the next phase of a key change.
+ */
 function rosterOrKeyChange(situation: DecisionInput): Decision | undefined {
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {

@@ -1,6 +1,6 @@
 // Writes the beginning of an era into the configuration. An era is a period in the history of the configuration, which
 // begins with a restore or with a recovery from a lost majority. The founders are the members of its first view. This
-// is the only change that may remove several votes at once.
+// is the only change that may remove several votes at once. See runtime/kernel/quorum/eras.md.
 
 import { assert } from "../../kernel/assert.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -87,6 +87,11 @@ export function survivingHalfEdits(cib: Element, { view, primaryNumber }: Quorum
   return foundingEdits(cib, { eras: [...erasOf(cib), id], survivors, isRegistered: false });
 }
 
+/**
+ * Records the eras. If `survivors` are given, only they keep their votes, or get one each if none of them had any; the
+ * settings made for the former voters are then deleted. Otherwise the voters stay, and the arbiter keeps its vote only
+ * if `isRegistered`.
+ */
 function foundingEdits(cib: Element, { eras, survivors, isRegistered }: Omit<Founding, "members">): CibEdit[] {
   if (survivors === undefined) return [erasEdit(cib, eras), ...deletions(cib, isRegistered ? [] : [ARBITER])];
 

@@ -1,5 +1,8 @@
 // Cluster key rotation. Each phase begins only after every node has completed the previous one, so any two nodes always
 // share a key.
+//
+// In the phase "learn", each node stores the new key and accepts it. In "use", each sends with it. In "forget", each
+// deletes the old key. Only "learn" can be rolled back, to "dropped". Keys are named by their fingerprints.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/records/roster.ts";

@@ -78,7 +78,8 @@ export function followRules(facts: ModeFacts, roster: Roster, files: FileRules):
 
 /**
  * The rules that the members' files propose, if any. The first rules of a cluster are those that a majority has in its
- * files. A later change needs the files of all members to agree.
+ * files. A later change needs the files of all members to agree. These members must also be a majority, unless the
+ * operator has just set `acceptLoss` in their files.
  */
 function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRules | undefined {
   const members = [...files.keys()];
@@ -184,7 +185,12 @@ export function cibInMode(choice: ModeChoice, facts: ModeFacts): Element {
   return edited.ok ? edited.cib : facts.cib;
 }
 
-/** Why the cluster cannot change to this mode now, or would not work in it. */
+/**
+ * Why the cluster cannot change to this mode now, or would not work in it.
+ *
+ * A change needs a majority of the votes online, and every absent voter must have reported its file at some time. A
+ * change to `arbiter`, or one in the unfenced mode, needs all voters.
+ */
 export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | undefined {
   const { cib, quorum, view } = facts;
   const { mode } = choice;

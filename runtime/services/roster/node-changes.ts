@@ -112,7 +112,13 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
   return commanded(withNodes(roster, nodes, cib), node.id);
 }
 
-/** Reconciles the roster with the files and the view. Returns the same object if nothing changes. */
+/**
+ * Reconciles the roster with the files and the view. Returns the same object if nothing changes.
+ *
+ * Bookkeeping comes first, as a change of its own: an entry stops being outdated once the file has it right, and a
+ * member leaves the lists `unstarted` and `missedEra`. Only if none of that is due does the roster adopt the edits on
+ * which all files agree.
+ */
 export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   const outdated = roster.outdated.flatMap((marks) => {
     const file = facts.files.get(marks.node);
@@ -182,7 +188,10 @@ export function isRetired({ removed }: Roster, { id, name }: Pick<NodeEntry, "id
   return removed.some((entry) => entry.id === id && entry.name !== name);
 }
 
-/** The roster's nodes, with the changes on which the files of all members agree. */
+/**
+ * The roster's nodes, with the changes on which the files of all members agree. An entry keeps its present form if a
+ * member's file is outdated for it, or if its new name differs from another only in case.
+ */
 function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): NodeList {
   const [first = [], ...others] = files.values();
   const outdated = new Set(members.flatMap((id) => outdatedEntries(roster, id)));
@@ -227,7 +236,10 @@ function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
   };
 }
 
-/** Marks an entry as outdated in all files. A node that has not started yet gets a fresh file. */
+/**
+ * Records that a command has changed an entry: marks it as outdated in all files. The entry's own node is left out if
+ * it has not started yet, because it gets a fresh file.
+ */
 export function commanded(roster: Roster, entry: NodeId): Roster {
   const outdated = roster.nodes
     .filter(({ id }) => id !== entry || !roster.unstarted.includes(id))

@@ -78,8 +78,8 @@ export function notifiedNodes(
 }
 
 /**
- * The contacts of the nodes that have further addresses or a replaced machine. Any source may be outdated, so a node
- * binds and dials the addresses of all three.
+ * The `Contact` (contract.ts) of each node that has further addresses or a replaced machine. Any source may be
+ * outdated, so a node binds and dials the addresses of all three.
  */
 export function contactsOf(sources: Omit<ListSources, "isCommitted">, nodes: NodeList): Contact[] {
   const { self, file, roster, announced, takesPeers } = sources;

@@ -2,7 +2,8 @@
 //
 // On every node, it keeps the peers, the configuration file and the key in line with the replicated log. On the
 // coordinator, it also changes the roster. Every step follows from committed state, so an interrupted change resumes by
-// itself.
+// itself. An announcement tells the nodes outside the view of the roster. An era begins with each restore or recovery
+// (announced.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { ERA_ANNOUNCEMENT_MS } from "../../kernel/cib/later-era.ts";
@@ -264,6 +265,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   // --- every node ---
 
+  /**
+   * Brings this node in line with the roster: its peers and votes at once, and in a primary view also its files, by one
+   * write at a time.
+   */
   #follow({ files, takesPeers }: HostState): void {
     const { self } = this.#config;
     const roster = this.#roster;

@@ -1,4 +1,5 @@
-// Refuses changes of the voters after which two partitions could both have quorum.
+// Refuses changes of the voters after which two partitions could both have quorum. The voters are the nodes and votes
+// by which quorum is counted (controller/voters.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { erasOf } from "../../model/records/eras.ts";

@@ -1,4 +1,5 @@
-// The contract between the dispatcher and whoever runs agents: the plugin host on a node, or a simulation.
+// The contract between the dispatcher and whoever runs agents: the plugin host on a node, or a simulation. README.md
+// has the terms.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import type { Report } from "../../model/records/resource-report.ts";

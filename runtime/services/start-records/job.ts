@@ -1,4 +1,5 @@
 // One call of the executor while it is dispatched: its view of the start record, and its requests to the host.
+// README.md has the terms: job, invocation, attempt, basis and pin.
 
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";

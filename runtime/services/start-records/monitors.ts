@@ -1,4 +1,6 @@
-// Monitors and probes: they compare the start record with the service and the configuration, and update or end it.
+// Monitors and probes: they compare the start record with the service and the configuration, and update or end it. The
+// record is how the service was started, and a call's `basis` is the record or the configuration that it uses.
+// README.md has the terms, and the rules under "When a record ends".
 
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
@@ -76,8 +78,11 @@ function* monitorConfigured(job: Job): Steps {
 }
 
 /**
- * Monitors a resource with its record. If the configuration differs and the record finds no healthy service, tries the
- * configuration too.
+ * Monitors a resource with its record. If the configuration differs, what follows depends on the reading:
+ * - Active: the service runs as it was started. A probe reports it as outdated, so that the change is applied.
+ * - Stopped, in a probe: the record ends, and the probe is repeated with the configuration.
+ * - Stopped in a recurring monitor, or failed under the same agent: the configuration is tried too, and replaces the
+ *   record if it finds the service.
  */
 function* monitorRecorded(job: Job, basis: StartRecord): Steps {
   const { call } = job;

@@ -9,6 +9,9 @@
 //   yes     monitor                    has failed, or its role is open  failed
 //   yes     stop, demote, reload, read-back                             retried; fails at its timeout
 //   yes     any other                                                   the error
+//
+// The record is the node's start record of the resource (README.md). A role is open if the resource is promotable, and
+// the record does not say whether it is promoted.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { UNCALLABLE } from "../../model/history/stop-rules.ts";

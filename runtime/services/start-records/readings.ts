@@ -36,7 +36,8 @@ export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
 }
 
 /**
- * Reports a running service as degraded if `problem` would prevent its next start. Only its record keeps it manageable.
+ * Reports a running service as degraded if `problem` would prevent its next start. Such a service can still be
+ * monitored and stopped, but only with what its start record has kept.
  */
 export function asUnstartable<Result extends Attempt>(attempt: Result, problem: string | undefined): Result {
   if (problem === undefined || readingOf(attempt.outcome) !== "active") return attempt;

@@ -1,5 +1,6 @@
 // Start records: the agent, parameters, permissions and secrets with which each resource runs on this node. They
-// outlive the configuration and the node's process, but not the boot of the machine.
+// outlive the configuration and the node's process, but not the boot of the machine. README.md has the terms and the
+// rules.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

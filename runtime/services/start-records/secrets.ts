@@ -1,4 +1,5 @@
-// Chooses the revisions of the secrets for each invocation, and pins those with which the agent sees its service.
+// Chooses the revisions of the secrets for each run of an agent. A revision identifies one value of a secret. The start
+// record keeps, or "pins", the revisions with which the agent last saw its service running.
 //
 // After a secret has changed, the service may accept either the current value or the pinned one. An agent that cannot
 // log in may fail, hang, or answer "stopped". So only "running" is believed at once, and any other answer is checked
@@ -154,7 +155,14 @@ export function* observe(job: Job, basis: StartRecord, options: InvokeOptions = 
   return verdictOf(yield* tryCandidates(job, basis, candidates, options), candidates);
 }
 
-/** Performs the call on a recorded service, with the revisions that see it. */
+/**
+ * Performs a call other than a monitor on a recorded service. If no secret has changed, it uses the current revisions.
+ * Otherwise monitors first look for a candidate that sees the service, and the call uses that candidate.
+ *
+ * If none does, a stop runs with every candidate, because an agent that cannot log in may skip its stop and report
+ * success. Any other call runs once. If the right value may be gone (`doubt`), a call runs only if a monitor has
+ * failed.
+ */
 export function* act(job: Job, basis: StartRecord, options: InvokeOptions = {}): Steps<Acted> {
   const candidates = yield* candidatesFor(job, basis);
   const { current, others, problem, doubt } = candidates;

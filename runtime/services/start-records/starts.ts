@@ -1,4 +1,5 @@
-// Starts and reloads: the calls that use the configuration, and write it to the start record.
+// Starts and reloads: the calls that use the configuration, and write it to the start record. README.md has the terms,
+// such as pin and obstacle.
 
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
@@ -28,6 +29,7 @@ export function* start(job: Job): Steps {
   if (earlier !== undefined && !isSame(earlier, configured)) {
     const { outcome, changed } = yield* observe(job, earlier, { configured: call.parameters });
     if (readingOf(outcome) === "stopped") job.forget();
+    // An empty `changed` means that the parameters differ in nothing that a restart would apply.
     else if (earlier.type !== configured.type || changed?.length !== 0) {
       const reason = `${id} is not started: it may still run here with an earlier configuration, and has to be stopped first.`;
       return { outcome: { outcome: "error", code: "generic", reason } };

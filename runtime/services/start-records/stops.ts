@@ -1,5 +1,6 @@
 // Stops, demotions and migrations, and their read-back. They use the start record, whatever has become of the
-// configuration.
+// configuration. The record says how the service was started, and the read-back is the monitor that verifies a plugin's
+// action (README.md).
 
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -56,6 +57,7 @@ export function* stop(job: Job): Steps {
   // The rest is for a script's successful stop, since the executor reads a plugin's stop back. A script verifies its
   // own stop, but only if it can log in.
   if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
+  // A secret has changed, so a monitor must confirm the stop: by reading "stopped", or at least no active service.
   if (proof !== undefined) {
     const check = yield* confirmStop(job, basis, witness);
     const reading = readingOf(check.outcome);

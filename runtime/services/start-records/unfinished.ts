@@ -1,6 +1,6 @@
 // Notes in a start record that an operation has begun and is not confirmed yet. If the node's process ends meanwhile,
 // the next one reports the service as failed, because no monitor can tell that the operation will not take effect
-// later.
+// later. See "Unfinished operations" in README.md.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";

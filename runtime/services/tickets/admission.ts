@@ -1,5 +1,6 @@
 // Keeps the ticket records in step with a client's change, on the coordinator, so that no client of any release can
-// change a ticket without them.
+// change a ticket without them. The records (model/records/ticket-record.ts) order the grants and withdrawals, so that
+// merge.ts can merge the copies of different nodes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
@@ -87,6 +88,9 @@ export function withStatus(cib: Element, status: Element): Element {
 /**
  * The ticket's state and remaining lease after a request. `source`: the record before the request. `isSet`: the request
  * has set `expires`.
+ *
+ * A new `expires` begins a new lease, except in a manual grant of booth, which never expires. Without a new `expires`,
+ * a running lease goes on. If the last lease is over, the ticket is granted without a limit.
  */
 function leaseOf(
   state: TicketState | undefined,

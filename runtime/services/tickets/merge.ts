@@ -1,11 +1,13 @@
 // Merges the copies of ticket records that different nodes hold. A grant stands only if it was made in knowledge of
 // every withdrawal (revocation or standby). Version vectors show that, so the merge needs neither clocks nor quorum.
+// See "Tickets" in docs/internals/replicated-state.md.
 
 import { isSameState, leaseEnd, type TicketRecord } from "../../model/records/ticket-record.ts";
 import { compareText } from "../../model/values/text.ts";
 
 type Withdrawals = TicketRecord["withdrawals"];
 
+/** How much each permit allows. `forgotten`: the ticket was granted until the machine rebooted. */
 const RANK = { forgotten: 0, revoked: 1, standby: 2, granted: 3 } as const;
 
 /** One record for each ticket, sorted by id. */
@@ -19,6 +21,11 @@ export function isStricter(one: TicketRecord["permit"], other: TicketRecord["per
   return one !== "forgotten" && RANK[one] < RANK[other];
 }
 
+/**
+ * Merges the copies of one ticket's record. A copy is overruled by any stricter copy that it does not follow, so a
+ * grant that missed a revocation loses. Of the remaining copies, the one that permits most wins, and among equals the
+ * newest.
+ */
 function mergeCopies(copies: readonly TicketRecord[]): TicketRecord | undefined {
   const isOverruled = (copy: TicketRecord) =>
     copies.some((other) => isStricter(other.permit, copy.permit) && !follows(copy, other));

@@ -2,7 +2,7 @@
 // view, and uses it to end each ticket's lease on time.
 //
 // The CIB alone could lose a revocation: its status section lives only in memory, and when partitions merge, only the
-// coordinator's tickets are kept.
+// coordinator's tickets are kept. See "Tickets" in docs/internals/replicated-state.md.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
@@ -181,6 +181,10 @@ export class Tickets {
     return standing.coordinator === this.#config.self;
   }
 
+  /**
+   * Finds the tickets for which the CIB allows more than this node's records, as after an expiry. The coordinator then
+   * requests a change that revokes them or puts them on standby.
+   */
   #correct(): TicketsEffect[] {
     const wasOverstated = this.isOverstated;
     const states = statesIn(this.#status);

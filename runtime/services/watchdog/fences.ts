@@ -3,7 +3,7 @@
 //
 // A node that has promised self-fencing (own.ts) runs nothing once a quorate partition has been without it for the
 // promised time. Each new view restarts the wait, because one of its members may have granted the target a lease until
-// then. A target that is still a member is first told to reset.
+// then. A target that is still a member is first told to reset. README.md has the terms and an example.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";

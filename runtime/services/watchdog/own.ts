@@ -10,6 +10,8 @@
 //
 // A node that loses the shared disk keeps its promise, because its lease from the other members still ends in time. But
 // it starts nothing before it has read its slot once, because that reading clears an old reset request.
+//
+// README.md has the terms and an example.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -181,7 +183,7 @@ export class OwnWatchdog {
    */
   gate(allowed: boolean | undefined): boolean | undefined {
     if (allowed !== true || !this.isReliedOn) return allowed;
-    return this.#isHeld && this.#terms?.idle === false ? true : undefined;
+    return this.#holdsLease && this.#terms?.idle === false ? true : undefined;
   }
 
   /** True if the others may rely on this node's watchdog. */
@@ -203,7 +205,7 @@ export class OwnWatchdog {
   }
 
   /** The lease is held under the current terms. With a shared disk, the SBD slot must have been read too. */
-  get #isHeld(): boolean {
+  get #holdsLease(): boolean {
     const lease = this.#lease;
     return lease?.held === true && !this.#isSlotUnread && lease.number === this.#terms?.number;
   }
@@ -310,19 +312,19 @@ export class OwnWatchdog {
     // The device comes first, because the promise depends on it.
     const effects: OwnWatchdogEffect[] = [];
     const withdraws = this.#isWithdrawing || this.#stranded.includes(this.#config.self);
-    const isFit = this.#use !== undefined && this.problem === undefined && !withdraws;
+    const shouldPromise = this.#use !== undefined && this.problem === undefined && !withdraws;
     if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_RETRY_MS;
-    const order = this.#order(isFit);
+    const order = this.#order(shouldPromise);
     if (order !== undefined) effects.push(order);
     this.#findLoss();
 
     // An earlier promise stands until it is known whether the device works.
-    if (isFit && this.#device === undefined) return effects;
+    if (shouldPromise && this.#device === undefined) return effects;
 
     this.#reportProblem(effects);
     // A promise that keeps every service from starting is not needed if another device can fence this node.
     const isNeedless = this.#isSlotUnread && this.#hasLostDisk && this.#hasOtherFencing;
-    const request = this.#promise(isFit && !isNeedless ? this.#use : undefined);
+    const request = this.#promise(shouldPromise && !isNeedless ? this.#use : undefined);
     if (request !== undefined) effects.push({ type: "change", request });
     return effects;
   }
@@ -336,7 +338,7 @@ export class OwnWatchdog {
 
     if (this.problem !== undefined) this.#loss = "watchdog";
     else if (this.#isSlotUnread || this.#hasLostDisk) this.#loss = "disk";
-    else if (this.#promised !== undefined && this.#isHeld) this.#loss = undefined;
+    else if (this.#promised !== undefined && this.#holdsLease) this.#loss = undefined;
 
     this.#hasOtherFencing = this.#loss !== undefined && hasOtherFencing(this.#cib, this.#config.name, this.#moment);
   }
@@ -354,12 +356,12 @@ export class OwnWatchdog {
   }
 
   /**
-   * The order that arms or disarms the device, or changes its terms. Undefined if nothing changes. `isFit` means that
-   * the node can and should promise.
+   * The order that arms or disarms the device, or changes its terms. Undefined if nothing changes. The device is
+   * disarmed only when the node should not promise, no promise may still stand, and no reset was requested.
    */
-  #order(isFit: boolean): WatchdogOrder | undefined {
+  #order(shouldPromise: boolean): WatchdogOrder | undefined {
     if (this.#hasFailed) return undefined;
-    if (!isFit && !this.isReliedOn && !this.#resetRequested) {
+    if (!shouldPromise && !this.isReliedOn && !this.#resetRequested) {
       if (this.#terms === undefined) return undefined;
       this.#terms = undefined;
       return { type: "watchdog", timeoutMs: 0 };
@@ -369,7 +371,7 @@ export class OwnWatchdog {
     const all = [this.#use, ...this.#promises].filter((one) => one !== undefined);
     if (all.length === 0) return undefined;
     const totalMs = Math.min(...all.map((one) => one.totalMs));
-    const next = this.#termsFor(totalMs, isFit);
+    const next = this.#termsFor(totalMs, shouldPromise);
     if (this.#terms !== undefined && sameTerms(this.#terms, next)) return undefined;
     this.#terms = next;
     this.#lastNumber = next.number;
@@ -377,7 +379,7 @@ export class OwnWatchdog {
     return { type: "watchdog", terms: next, timeoutMs: deviceTimeoutMs(totalMs) };
   }
 
-  #termsFor(totalMs: number, isFit: boolean): WatchdogTerms {
+  #termsFor(totalMs: number, shouldPromise: boolean): WatchdogTerms {
     const quorumState = this.#quorumState;
     const disk = this.#use?.disk;
     const promises = this.#promises;
@@ -386,7 +388,7 @@ export class OwnWatchdog {
     // lease.
     const isBusy = this.isReliedOn
       ? this.#isPrimary || !this.#isQuiet
-      : isFit && this.#isPrimary && this.#lease?.held === true;
+      : shouldPromise && this.#isPrimary && this.#lease?.held === true;
     return {
       number: this.#lastNumber + 1,
       firstNumber: this.#terms?.firstNumber ?? this.#lastNumber + 1,
@@ -422,8 +424,8 @@ export class OwnWatchdog {
 
     const promise = use && { totalMs: use.totalMs, ...given({ disk: use.disk }) };
     const isRead = promise?.disk === undefined || this.#lease?.readsSlot === true;
-    const isKept = this.#isHeld && isRead && this.#terms?.idle === false;
-    if (isSamePromise(promise, this.#promised) || (promise !== undefined && !isKept)) return undefined;
+    const isGuaranteed = this.#holdsLease && isRead && this.#terms?.idle === false;
+    if (isSamePromise(promise, this.#promised) || (promise !== undefined && !isGuaranteed)) return undefined;
 
     const { self, name, runId } = this.#config;
     const edits = promiseEdits(this.#cib, `${self}`, promise);

@@ -2,7 +2,7 @@
 //
 // A stranded node does not stop its services, so its watchdog would reset it. Nor may it keep feeding the watchdog: the
 // other nodes may restart, reach quorum and count it as off. So it withdraws its promise while there is still quorum,
-// and the stopping nodes wait for that. A partitioned node is reset as usual.
+// and the stopping nodes wait for that. A partitioned node is reset as usual. README.md explains the promise.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

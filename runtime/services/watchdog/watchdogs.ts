@@ -1,5 +1,5 @@
 // The state machine for watchdog fencing. It joins this node's own watchdog (own.ts), the waits for the watchdogs of
-// other members (fences.ts), and the watchdogs of remote nodes (remote/).
+// other members (fences.ts), and the watchdogs of remote nodes (remote/). README.md has the terms.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";

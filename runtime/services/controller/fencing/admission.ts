@@ -77,6 +77,10 @@ export class Admission {
 
   /**
    * The stage of a member whose earlier incarnation has neither stopped nor been fenced. Undefined for any other node.
+   * - "probing": it has no fault, and some of its start records await their probe.
+   * - "settled": these probes have answered, fencing is disabled, or it is the only member.
+   * - "fencing": it has a fault, or is being fenced. Only this stage keeps it from being admitted.
+   * - "waiting": it has a fault, but its fence has to wait (`obstacleTo`).
    */
   restartOf(id: NodeId): Restart | undefined {
     const { properties, incarnations, fences, cib, config } = this.#deps;
@@ -89,8 +93,9 @@ export class Admission {
     if (fences.isFencing(id)) return { stage: "fencing", earlier, fault };
     if (fault === undefined) return { stage: unobservedOn(cib(), `${id}`).length > 0 ? "probing" : "settled", earlier };
 
-    // Storage fencing may have removed the node's key without leaving a mark. Only the node's own records could show
-    // that. If it were admitted without them, it would register its key again.
+    // The fault `no-records` means that the node has no records of its earlier incarnation. Storage fencing may have
+    // removed its key without the cluster recording that, and only those records could show it. If the node were
+    // admitted, it would register its key again, so it is fenced without waiting.
     const mayBeCutOff = fault === "no-records" && unfencingTasks(cib(), nodeName(config, id)).length > 0;
     if (mayBeCutOff) return { stage: "fencing", earlier, fault };
 

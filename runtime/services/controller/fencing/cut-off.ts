@@ -21,14 +21,15 @@ import { cutOffMarks, footprintOf } from "../../footprint.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 
 /**
- * The cut-off incarnation, unless the machine has rebooted since. It may equal `incarnation`, if that hung and another
- * coordinator cut it off.
+ * The node's incarnation that was cut off, if that is `incarnation` or an earlier one, and the machine has not rebooted
+ * since. It is `incarnation` itself if that process hung, and another coordinator cut it off meanwhile.
  */
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
   // This runs for each pending operation after each step.
   if (cutOffMarks(cib).size === 0) return undefined;
 
   const footprint = footprintOf(cib, `${id}`);
+  // NaN fails the comparison below.
   const cutOff = footprint.runs === "cut-off" ? footprint.mark.incarnation : Number.NaN;
   return cutOff <= incarnation ? cutOff : undefined;
 }

@@ -26,8 +26,9 @@ export function fenceActionOf(action: GraphAction): FenceAction {
 }
 
 /**
- * The planned action, but "off" instead of "reboot" for a node that has missed the present era. If it came back without
- * reaching this side, it would act in its own era, and fence this side in turn.
+ * The planned action, but "off" instead of "reboot" for a node that has not been a member since the last restore or
+ * recovery, which began a new era (roster/eras.ts). If that node came back without reaching this side, it could have
+ * quorum by its old configuration, and fence this side in turn.
  */
 function safeActionOf(action: GraphAction, cib: Element): FenceAction {
   const planned = fenceActionOf(action);

@@ -3,6 +3,9 @@
 //
 // A fence ends the incarnations that were known when it was requested, or when its target was last powered off. It says
 // nothing about a later incarnation.
+//
+// A "cut-off mark" is the record in the configuration that storage fencing has cut a node off, so that it must reboot
+// (cut-off.ts). To unfence a node is to give it access to the storage again.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -51,10 +54,13 @@ export class Fences {
   readonly #remoteTargets = new Set<string>();
   /** Attributes to set when a node is unfenced, by node name. */
   readonly #unfenceAttributes = new Map<string, Readonly<Record<string, string>>>();
-  /** Fences whose cut-off mark is not written yet. */
-  readonly #unmarked = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string | undefined }>();
+  /** Finished fences for which the cut-off mark has yet to be set or removed. */
+  readonly #pendingMarks = new Map<
+    NodeId,
+    { readonly incarnation: Incarnation; readonly device: string | undefined }
+  >();
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
-  readonly #witnessed = new Map<NodeId, Incarnation>();
+  readonly #fencedInThisTerm = new Map<NodeId, Incarnation>();
   /** The members whose last unfencing in this view has failed. */
   readonly #failedUnfencings = new Set<NodeId>();
   /** The operators' requests that wait for the outcome of a fence. */
@@ -145,8 +151,8 @@ export class Fences {
     if (ok && node !== undefined && record.action !== "on") {
       this.#incarnations.close(node.id, incarnation);
       this.#off.set(node.id, Math.max(incarnation, this.#off.get(node.id) ?? 0));
-      this.#unmarked.set(node.id, { incarnation, device: record.device });
-      this.#witnessed.set(node.id, incarnation);
+      this.#pendingMarks.set(node.id, { incarnation, device: record.device });
+      this.#fencedInThisTerm.set(node.id, incarnation);
       this.#emit({ type: "fenced", node: node.id, incarnation });
     }
     this.#respondToWaiting(record.target, fenceResponse(record, ok));
@@ -157,10 +163,10 @@ export class Fences {
    * unknown, so a node with storage fencing is assumed to have been cut off.
    */
   inherit(node: ConfiguredNode, incarnation: Incarnation, context: ControllerContext): void {
-    if ((this.#witnessed.get(node.id) ?? -1) >= incarnation) return;
+    if ((this.#fencedInThisTerm.get(node.id) ?? -1) >= incarnation) return;
     const device = unfencingTasks(context.writer.working, node.name)[0]?.device.id;
     if (device === undefined) return;
-    this.#unmarked.set(node.id, { incarnation, device });
+    this.#pendingMarks.set(node.id, { incarnation, device });
     this.markCutOff(context);
   }
 
@@ -171,16 +177,16 @@ export class Fences {
 
     writer.write(outdatedMarks(writer.working));
     const moment = momentAt(epochMs, config.timeZoneOffsetMinutes);
-    for (const [id, fence] of this.#unmarked)
+    for (const [id, fence] of this.#pendingMarks)
       writer.insist(markEdits(writer.working, id, fence.incarnation, fence.device, moment), () => {
         // A reboot or a confirmation may have removed the mark meanwhile.
         if (!hasUncommittedMark(writer.lastCommitted, writer.working)) return false;
 
-        // Without quorum, the mark goes back to `#unmarked`, so that it does not hold up the other edits.
-        if (!this.#isPrimary && !this.#unmarked.has(id)) this.#unmarked.set(id, fence);
+        // Without quorum, the mark goes back to `#pendingMarks`, so that it does not hold up the other edits.
+        if (!this.#isPrimary && !this.#pendingMarks.has(id)) this.#pendingMarks.set(id, fence);
         return this.#isPrimary;
       });
-    this.#unmarked.clear();
+    this.#pendingMarks.clear();
   }
 
   /** The node counted as off but is alive. It is probed like any other member. */
@@ -275,9 +281,9 @@ export class Fences {
     const why = "another node has become the coordinator, and decides whether to fence it";
     for (const target of this.#remoteTargets) this.#emit({ type: "fence-needless", target, why });
 
-    this.#witnessed.clear();
+    this.#fencedInThisTerm.clear();
     this.#remoteTargets.clear();
-    this.#unmarked.clear();
+    this.#pendingMarks.clear();
     for (const { respond } of this.#waiting.splice(0)) {
       const reason =
         'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you retry.';

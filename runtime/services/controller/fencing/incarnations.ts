@@ -18,6 +18,7 @@ import { INCARNATION, isDown } from "../status/node-states.ts";
 
 export class OpenIncarnations {
   readonly #self: NodeId;
+  /** The open incarnation of each node, with the id of the boot on which it ran, or "" if that is unknown. */
   readonly #open = new Map<NodeId, BootMark>();
   /** This incarnation and all earlier ones are accounted for, so an outdated record cannot open them again. */
   readonly #closed = new Map<NodeId, Incarnation>();
@@ -67,7 +68,8 @@ export class OpenIncarnations {
 
   /**
    * Adopts the coordinator's record of this node's own open incarnation, so that it still holds if this node takes
-   * over.
+   * over. `own` is this node's present incarnation. The earliest candidate counts: `own`, an incarnation that the
+   * status shows as lost, and one whose restart is not yet accounted for.
    */
   followOwn(cib: Element, own: Incarnation): void {
     const state = nodeState(cib, `${this.#self}`);

@@ -23,6 +23,7 @@ export function neededMembers(
   staying: readonly NodeId[],
   hasArbiter: boolean,
 ): readonly NodeId[] {
+  // `isKept`: the others keep quorum. `needsNoTie`: they have enough votes, and need not win a tie for it.
   const verdictWithout = (lost: NodeId | undefined) => {
     const view = remainingView(quorumState, (id) => id !== lost && staying.includes(id));
     const { quorate, votes, quorumVotes } = verdictAfterLoss(config, quorumState, view, hasArbiter);

@@ -1,5 +1,5 @@
-// Finds the nodes that must not be fenced by a node that starts alone because it was the last one running
-// (kernel/quorum/last-survivor.ts). That node waits for them instead.
+// Finds the nodes to spare when one node of a pair starts alone. If it was the last one running, that node may fence
+// the other and go on (kernel/quorum/last-survivor.ts). It does not fence a spared node, but waits for it.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumNode, SparedNode } from "../../../kernel/quorum/types.ts";

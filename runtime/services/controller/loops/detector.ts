@@ -88,7 +88,10 @@ export class LoopDetector {
     }
   }
 
-  /** A transition begins. */
+  /**
+   * A transition begins. A loop is reported if some count has reached the limit. A report is withdrawn once the cluster
+   * has nothing to do, or no longer acts on the reported resources.
+   */
   planned(graph: TransitionGraph, pending: PendingOperations, context: ControllerContext): void {
     const isAtRest = graph.synapses.length === 0 && pending.size === 0;
     const isDue = (this.#recheckAtEpochSeconds ?? Number.POSITIVE_INFINITY) * 1000 <= context.epochMs;

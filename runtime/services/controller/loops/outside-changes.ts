@@ -43,6 +43,11 @@ export class OutsideChanges {
     return nodeStates(after).some((state) => this.#hasOutsideAttribute(idOf(state), before, after, pending));
   }
 
+  /**
+   * Whether an attribute of the node has changed for an outside cause. A `DIRECTIVE` always has. An attribute that is
+   * no promotion score and that the configuration does not mention cannot affect a plan, and is ignored. Any other
+   * counts unless it is a side effect of an operation.
+   */
   #hasOutsideAttribute(node: string, before: Element, after: Element, pending: readonly PendingOperation[]): boolean {
     const isSame = (read: typeof nodeState) => read(before, node) === read(after, node);
     if (isSame(nodeState) && isSame(configuredNode)) return false;

@@ -12,6 +12,7 @@ import type { ControllerContext } from "../effects.ts";
 /** Starts the services once all nodes are back, if that was requested. */
 export function restartServicesIfDue(context: ControllerContext): void {
   const { working } = context.writer;
+  // The hold is the property set by which `cluster stop` keeps all services stopped.
   if (holdOf(working) === undefined || !isDueToStart(working, context.incarnationOf)) return;
   const released = releaseEdits(working);
   if ("refused" in released) return;

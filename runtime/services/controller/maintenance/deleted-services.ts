@@ -1,6 +1,7 @@
 // Adds probes to a plan for the start records that the scheduler does not probe, above all for those of deleted
 // services. The node probes such a service with the agent and parameters that started it. If the service runs and is
-// not configured, the next plan stops it as an orphan.
+// not configured, the next plan stops it as an orphan. A start record is a node's note that it has started a service
+// (services/start-records/README.md).
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";

@@ -70,6 +70,7 @@ export function withKeptServicesProbed(context: ControllerContext): Element {
   if (returning.length === 0) return cib;
 
   const names = new Set(returning.flatMap(({ id }) => wantedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
+  /** Whether this location constraint disables the probe of such a service on such a node. */
   const hidesKept = (location: Element): boolean => {
     const { node, rsc, [DISCOVERY]: discovery } = location.attributes;
     const isThere = node === undefined || returning.some(({ name }) => sameText(name, node));

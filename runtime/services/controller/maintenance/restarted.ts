@@ -1,5 +1,6 @@
 // Lets a member whose process has crashed and restarted keep its services. The new incarnation inherits the transient
-// attributes, as after a clean stop (returning.ts), and probe results that it cannot vouch for become failures.
+// attributes, as after a clean stop (returning.ts), and probe results that it cannot vouch for become failures. See
+// "Restarts" in ../node-states.md.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";

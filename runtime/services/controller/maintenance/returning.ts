@@ -4,7 +4,7 @@
 // stop or move its services. So when the node leaves, the coordinator saves its services and attributes in the
 // configuration, as `systole-kept-state`. When the node returns, the attributes are restored. Then only probes run on
 // the node and on related resources, until all their results are committed. While the node is away, its recorded
-// services satisfy order constraints.
+// services satisfy order constraints. See "The two records of kept services" in ../node-states.md.
 
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -37,9 +37,9 @@ const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate
  * that each incarnation earns anew: its unfencing ("#"), its agents' reports and vetoes, and its preflight checks.
  */
 export function isInheritedAttribute(name: string): boolean {
-  const isOwn =
+  const isPerIncarnation =
     name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE;
-  return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
+  return !SHUTDOWN_ATTRIBUTES.has(name) && !isPerIncarnation;
 }
 
 /** Keeps the record of each node that is leaving up to date, and removes that of one that stays or was fenced. */
@@ -51,6 +51,7 @@ export function recordKeptStates({ primary, config, writer, incarnationOf }: Con
     const state = nodeState(cib, id);
     const isGoing = isLeaving(state);
     const incarnation = incarnationOf(node.id);
+    // The record is of the node's present incarnation. Unless the node is still leaving, it has stayed after all.
     const stays = incarnation !== undefined && keptStateOf(cib, id)?.incarnation === incarnation;
     const isOff = state !== undefined && isDown(state) && childNamed(state, "lrm") === undefined;
     if (!isGoing && !stays && !isOff) continue;
@@ -134,6 +135,7 @@ export function filterForReturningNodes(
     const id = `${node.id}`;
     const isRestarted = ["probing", "waiting"].includes(context.restartOf(node.id)?.stage ?? "");
     const unprobed = isRestarted ? unobservedOn(writer.working, id).map((resource) => resource.id) : [];
+    // False: the probes on the node are not held back.
     if (unprobed.length > 0) hold(id, [...unprobed, ...activeResources(writer.working, id)], false);
 
     const kept = returnedWith(writer.lastCommitted, node, context);
@@ -141,12 +143,12 @@ export function filterForReturningNodes(
 
     const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
     // All probes have answered, and their results are committed.
-    const isIn =
+    const isFullyProbed =
       !isProbing(node) && committed !== undefined && working !== undefined && sameElement(committed, working);
     const isRecorded = () => nodeRecord(writer.working, id, KEPT_STATE) !== undefined;
-    if (isIn && context.primary && isRecorded())
+    if (isFullyProbed && context.primary && isRecorded())
       writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
-    if (isIn && isRecorded()) continue;
+    if (isFullyProbed && isRecorded()) continue;
 
     // Even the probes wait until the restored attributes are committed. Otherwise an attribute that a probe removes
     // could be restored afterwards.

@@ -19,6 +19,7 @@ export function prerequisitesIn({ definitions, services, orderings }: Cluster): 
     if (dependent && prerequisite) append(prerequisites, dependent.primitive.id, prerequisite.primitive.id);
   };
 
+  // A row is a sequence of instances that start one after the other, such as the members of a group.
   for (const { instances } of services.flatMap(({ rows }) => rows))
     for (const [index, instance] of instances.entries()) add(instance, instances[index - 1]);
 
@@ -52,6 +53,7 @@ export function startOrder(histories: readonly Element[], versions: readonly Pre
 
   const ids = [...(hasAllCalls ? [] : configured), ...started.map(primitiveOf), ...configured];
   const edges = new Map(ids.map((id) => [id, versions.flatMap((version) => version.get(id) ?? [])]));
+  // A topological sort that tolerates cycles. The order of `ids` decides between unrelated services.
   const sorted = [...componentsOf(edges.keys(), (id, edge) => edges.get(id)?.[edge])].flat();
 
   const ranks = new Map(sorted.map((id, rank) => [id, rank]));

@@ -25,6 +25,7 @@ export function unmanagedServices(cib: Element, configuration: Configuration, no
   if (isInMaintenance(cib, configuration, nodeId))
     return activeResources(cib, nodeId).filter((id) => !isHandedOver(id));
 
+  // The machines and containers that must stay, because their guest is in maintenance or has unmanaged services.
   const holds = guestHolds(cib, configuration, departureOf(cib, nodeId), (guest) => activeResources(cib, guest));
   if (ids.size === 0 && holds.size === 0) return [];
   return activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)) || holds.has(resource));

@@ -50,7 +50,13 @@ export class Corrections {
     this.#blamed = new Set();
   }
 
-  /** Call before each plan, and when the cluster is idle. */
+  /**
+   * Clears the failures whose circumstances have changed since the last call, by the rule in the header. Call it before
+   * each plan, and when the cluster is idle.
+   *
+   * A failure is blamed on a change if it is new since the cluster was last idle, and its circumstances had changed
+   * between then and the last call.
+   */
   reconcile(context: ControllerContext, isIdle: boolean): void {
     const cib = context.writer.working;
     const [settled, seen] = [this.#settled ?? cib, this.#seen ?? cib];
@@ -111,6 +117,7 @@ export function recoveredFailures(cib: Element): Failure[] {
         const [nodeId, resource, entries] = [idOf(state), idOf(history), entriesOf(history)];
         const [failure, last] = [entries.find(isFailureCopy), entries.at(-1)];
         if (failure === undefined || last === undefined || !CORRECTABLE.has(failure.operation)) return [];
+        // True: judge the entries as those of a managed resource.
         if (verdictOf(failure, true) !== "failed" || verdictOf(last, true) !== "succeeded") return [];
         if (transientAttribute(cib, nodeId, `fail-count-${resource}#stop_0`) !== undefined) return [];
 

@@ -1,5 +1,6 @@
-// Keeps the former definition of the containers that a halted rollout has not replaced yet. Otherwise, such a container
-// would get the new image when it fails or moves, although that image has halted the rollout.
+// Keeps the former definition of the containers that a halted rollout has not replaced yet. A rollout is the gradual
+// restart of a changed bundle's replicas. Without the former definition, such a container would get the new image when
+// it fails or moves, although that image has halted the rollout.
 //
 // A record in the configuration names, for each replica, the change that has replaced its definition. The definition
 // itself comes from the history, because its options may contain secrets.
@@ -62,7 +63,13 @@ export function withFormerContainers({ graph, rollouts = [] }: Plan, context: Co
   return { ...graph, synapses };
 }
 
-/** The former definition of each replica that needs one, by its index. `recorded` has the change numbers, or 0. */
+/**
+ * The former definition of each replica that needs one, by its index. `recorded` has the change numbers, or 0.
+ *
+ * No replica needs one while the rollout advances, or if the bundle is to stop or restart. Otherwise a replica needs
+ * one if it is recorded or waits for its turn, unless it has failed to start or runs with the present definition. It
+ * gets the newest earlier definition that is recorded for it, or with which it runs.
+ */
 function formerContainersOf(
   id: string,
   recorded: readonly number[],
@@ -99,6 +106,7 @@ function formerContainersOf(
       const former = readBundle(document, id, context)?.replicas[index];
       if (former === undefined || (change !== recorded[index] && !runsAs(former.container))) continue;
 
+      // The connection uses the present address and port, so it could not reach a container with other ones.
       const isReachable =
         former.ip === ip && former.connection?.parameters.get("port") === connection?.parameters.get("port");
       return isReachable ? { change, container: former.container } : undefined;

@@ -1,4 +1,5 @@
-// Clears the failed start of a file system whose disk was missing, once the node's preflight check finds the disk.
+// Clears the failed start of a file system whose disk was missing, once the node's preflight check finds the disk. That
+// check tests whether the node could start a resource, without starting it.
 //
 // This is meant for a disk that comes up after its machine, and so has three limits:
 // - The file system must have run nowhere while the disk was missing.

@@ -7,8 +7,9 @@ import { isProbe } from "../transition/operations.ts";
 import { Related } from "./related.ts";
 
 /**
- * Replaces the actions on each such resource and on its related ones by those that complete the migration. The plan
- * after this transition has them again. Fences and probes stay.
+ * Replaces the actions on each such resource and on its related ones by those that complete the migration, which the
+ * scheduler supplies as `completions`. The replaced actions, and those that wait for them, are left to the next plan.
+ * Fences are never replaced, and probes only if they wait for a replaced action.
  */
 export function withMigrationsCompleted(graph: TransitionGraph, cib: Element): TransitionGraph {
   const { completions, synapses } = graph;

@@ -1,5 +1,6 @@
-// Wakes the idle agents of the nodes to which a plan moves resources. Starting an agent's sandbox takes longer than
-// starting a virtual IP. So in a planned move, the stop on the old node waits until the target's agents run.
+// Wakes the idle agents of the nodes to which a plan moves resources. An idle agent has no running sandbox, and
+// starting that takes longer than starting a virtual IP. So in a planned move, the stop on the old node waits until the
+// target's agents run.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";

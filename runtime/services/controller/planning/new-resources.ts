@@ -2,6 +2,7 @@
 // fails, the cause is probably a mistake in its definition, so the resource is blocked and its node is not fenced.
 //
 // This file takes a resource off the list once it has run, and probes a blocked one again when its definition changes.
+// See "Resources that have never run" in services/start-records/README.md.
 
 import { childrenNamed, type Element, element, sameElement } from "../../../kernel/cib/element.ts";
 import { groupBy, memoize } from "../../../kernel/objects.ts";
@@ -47,6 +48,7 @@ interface Copy {
 
 /** The watch over one listed resource, until it has run with its present definition. */
 interface Trial {
+  /** A fingerprint of its agent, parameters and secrets. A new signature begins a new trial. */
   readonly signature: string | undefined;
   /**
    * From when a running copy proves the definition. A resource that ran when it was listed may still have its former
@@ -81,7 +83,13 @@ export class NewResources {
     return (isIdle && hasChanged) || nowMs >= (this.deadlineMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Call before each plan, and when it is due. */
+  /**
+   * Examines each listed resource. Call it before each plan, and when it is due.
+   *
+   * A resource leaves the list once all its copies are healthy under its present definition, or once it is deleted and
+   * stopped. A resource whose failed stop has blocked it is cleaned up when its definition changes, so that the
+   * correction is tried. Neither is decided while an operation or a probe of the resource is outstanding.
+   */
   reconcile(context: ControllerContext, { all }: PendingOperations): void {
     if (context.primary) this.#listWrongSecrets(context);
 
@@ -105,7 +113,7 @@ export class NewResources {
       ...all.map(({ operation }) => operation.resource),
       ...nodeIds.flatMap((id) => unobservedOn(cib, id)),
     ];
-    const unsettled = new Set(underWay.map(({ id }) => baseId(id)));
+    const busyIds = new Set(underWay.map(({ id }) => baseId(id)));
 
     for (const known of [this.#trials, this.#tried])
       for (const id of known.keys()) if (!listed.has(id)) known.delete(id);
@@ -116,19 +124,19 @@ export class NewResources {
       const states = new Set(copies.get(id)?.map(({ state }) => state));
       const service = services.get(id);
       const trial = this.#trialOf(id, service && signatureOf(cib, service), states.has("seen"), context.nowMs);
-      const isSettled = !unsettled.has(id);
-      const isStopped = isSettled && states.size === 0;
+      const isIdleResource = !busyIds.has(id);
+      const isStopped = isIdleResource && states.size === 0;
 
       // A failure of the first attempt on another node is still that of a new resource.
-      const isWell = isSettled && states.size === 1 && states.has("seen");
-      trial.isProven ||= isWell && context.nowMs >= trial.provableMs;
-      if (isStopped || isWell) this.#tried.delete(id);
+      const isHealthy = isIdleResource && states.size === 1 && states.has("seen");
+      trial.isProven ||= isHealthy && context.nowMs >= trial.provableMs;
+      if (isStopped || isHealthy) this.#tried.delete(id);
 
       if (trial.isProven || (isStopped && service === undefined)) {
         obsolete.add(id);
         isUrgent ||= states.has("blocked");
       } else {
-        const isBlocked = isSettled && states.has("blocked") && !states.has("stuck");
+        const isBlocked = isIdleResource && states.has("blocked") && !states.has("stuck");
         this.#probeIfCorrected(id, { resource: service?.resource, shared }, isBlocked, context);
       }
     }
@@ -173,7 +181,7 @@ export class NewResources {
   }
 }
 
-/** The resources whose report on this node contains the mark. */
+/** The resources whose monitor on this node has reported a text that contains `mark`. */
 function reporting(mark: string, state: Element): string[] {
   const pairs = transientSets(state).flatMap(({ children }) => children);
   return pairs.flatMap(({ attributes: { name, value } }) =>

@@ -1,5 +1,6 @@
 // Invokes the scheduler when a plan is due, synchronously or in the background, and hands the graph to the transition
-// engine.
+// engine. A follow-up plan is one that only the end of the previous transition has caused. ../README.md has the other
+// terms.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -119,11 +120,16 @@ export class Planning {
     this.#throttle.pausesUntilMs = nowMs + MIN_RECHECK_MS;
   }
 
+  /** Requests a plan that the rate limit may delay (plan-throttle.ts). */
   afterChange(reason: string, nowMs: number): void {
     this.#throttle.afterChange(reason, nowMs);
     this.#followUps = 0;
   }
 
+  /**
+   * Requests a plan at once, unless many more results are to come or plans are slow. One delayed plan then serves them
+   * all. Once such a delay has begun, a single pending operation keeps it going.
+   */
   afterUnexpectedResult(reason: string, nowMs: number): void {
     const isFlood =
       this.#deps.engine.pendingOperations.size >= (this.#throttle.collectsResults ? 1 : MANY_PENDING_OPERATIONS);
@@ -212,6 +218,7 @@ export class Planning {
       this.#execute(context);
       if (engine.isOver) this.#finish(context);
       else if (engine.isStalled) this.#planAhead();
+      // True: the cluster is idle.
       if (this.isIdle) this.#corrections.reconcile(context, true);
       if (this.isIdle) this.#lateDisks.reconcile(context);
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
@@ -283,7 +290,7 @@ export class Planning {
     this.#throttle.made(sinceMs, this.#tookMs);
 
     const planned = withMigrationsCompleted(withFormerContainers(plan, context), cib);
-    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(planned, context), context), cib);
+    const graph = emptyIfDone(withDeletedServicesProbed(withOnlyKeptProbes(planned, context), context), cib);
     this.#deps.fences.timeoutMs = graph.stonithTimeoutMs;
     context.writer.write(stayEdits(graph, cib, context.config.nodes));
 
@@ -359,7 +366,7 @@ function hasProbes(graph: TransitionGraph | undefined): boolean {
  * Empties a graph that would change nothing. The shutdown of a node that may leave stays in every plan until it has
  * left.
  */
-function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
+function emptyIfDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   const isDone = ({ action }: Synapse) =>
     (action.kind === "pseudo" && !changesStatus(action, cib)) ||
     (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));

@@ -23,8 +23,8 @@ const BOOKKEEPING = new Set([
 /** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
 const OWN_PROPERTY = "systole-";
 /**
- * The exceptions: the records of agents' parameters, and the keys of remote nodes, without which a guest has no
- * connection.
+ * Prefixes of the `systole-` properties on which a plan does depend: the records of agents' parameters, and the keys of
+ * remote nodes, without which a guest has no connection.
  */
 const PLANNED_WITH = [PARAMETERS_PREFIX, `${CLUSTER_SECRET.name}${remoteKeyName("")}`];
 const PROPERTIES = "cluster_property_set";
@@ -48,7 +48,6 @@ function differenceIn(before: Element, after: Element, expected: Element, cib: E
   }
   const count = alignedCount(before, after, expected);
   const below =
-    /** Compares the first `count` children, which have the same positions in all three trees. */
     differenceInPlace(before, after, expected, count, cib) ?? differenceFrom(before, after, expected, count, cib);
   return below && [stepOf(after), ...below];
 }
@@ -73,6 +72,7 @@ function alignedCount(before: Element, after: Element, expected: Element): numbe
   return other < 0 ? after.children.length : other;
 }
 
+/** Compares the first `count` children, which have the same positions in all three trees. */
 function differenceInPlace(
   before: Element,
   after: Element,

@@ -3,6 +3,8 @@
 // - lost: it is silent, and anything may still run there (`recordLoss`);
 // - disconnected: its connection was stopped, and the history tells what runs there (`recordStop`);
 // - off: it was fenced or has rebooted, so nothing runs there (`recordOff`).
+//
+// docs/internals/remote-nodes.md has the terms.
 
 import { childNamed } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -59,8 +61,8 @@ export function recordReturn(name: string, { writer }: ControllerContext): void 
     writer.writeForView([stateEdit(name, { in_ccm: "true", [LOST]: null, [LAST_HEARD]: null })], undefined);
 }
 
+/** Marks a fenced node as off, and keeps plans from connecting to it until its daemon answers. */
 export function recordFence(name: string, context: ControllerContext): void {
-  /** Marks the node as running nothing: ends its session, and deletes its history and attributes. */
   recordOff(name, context);
   awaitDaemon(name, `${name} is off`, context);
 }
@@ -97,6 +99,7 @@ export function reportReboot(name: string, context: ControllerContext): void {
   context.replan(`${name} has rebooted`);
 }
 
+/** Marks the node as running nothing: ends its session, and deletes its history and attributes. */
 export function recordOff(name: string, context: ControllerContext): void {
   const { writer } = context;
   const before = writer.working;
@@ -123,8 +126,8 @@ export function recordOff(name: string, context: ControllerContext): void {
  */
 export function allowConnection(name: string, member: NodeId, context: ControllerContext): void {
   const { writer } = context;
-  const isHeld = context.incarnationOf(name) === undefined;
-  const edit = isHeld ? attributeEdit(writer.working, name, "shutdown", null) : undefined;
+  const isDisconnected = context.incarnationOf(name) === undefined;
+  const edit = isDisconnected ? attributeEdit(writer.working, name, "shutdown", null) : undefined;
   if (edit !== undefined) {
     writer.write([edit]);
     context.replan(`${name} answers again`);
@@ -145,6 +148,7 @@ export function recordStop(name: string, epoch: number, context: ControllerConte
   const state = remoteState(cib, name);
   const isEmpty = activeResources(cib, name).length === 0 && unobservedOn(cib, name).length === 0;
   const issued = { [ISSUED_EPOCH]: `${Math.max(issuedEpoch(cib, name), epoch + 1)}` };
+  // The path of the <lrm> to delete, which is the parent of <lrm_resources>.
   const history = isEmpty && childNamed(state, "lrm") !== undefined ? historyPath(name).slice(0, -1) : undefined;
   const busy = { expected: "member", [LEFT_RUNNING]: isConnected(state) ? "true" : null };
   const needsFence = !isEmpty && propertiesIn(configurationOf(context)).fencingEnabled;

@@ -1,5 +1,6 @@
 // Records that a member has attached to a remote node, and so has become its owner. The new owner inherits the node's
 // operation history if the daemon is the same; otherwise the daemon's start records are probed.
+// docs/internals/remote-nodes.md has the terms.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -64,13 +65,20 @@ export function recordAttach(report: Attach, member: NodeId, context: Controller
   const forgotten = isFresh ? forgetEdits(state, remote) : [];
   const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
   // A request to shut down came from the former daemon, and does not apply to the new one.
-  const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
-  const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
+  const shutdownRemoval = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
+  const edits = [
+    ...forgotten,
+    stateEdit(remote, attributes),
+    ...inherited,
+    ...(shutdownRemoval === undefined ? [] : [shutdownRemoval]),
+  ];
   context.writer.writeForView([...edits, ...leftBehindEdits(remote, context)], undefined);
 
+  // Take the new owner off the list of members that do not reach the node.
   setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
   if (isBooted) {
-    // With the failure of its connection, the node would not be probed before its services start elsewhere.
+    // Delete the failure of the connection. While it is recorded, the node's services would start elsewhere before the
+    // node is probed.
     context.writer.write(forgetFailureEdits(context.writer.working, `${member}`, remote));
     reportReboot(remote, context);
   }

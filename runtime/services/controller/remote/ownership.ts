@@ -128,13 +128,21 @@ export class Ownership {
     }
   }
 
-  /** Begins, continues or ends the search for a node. Returns it if a member is trying. */
+  /**
+   * Begins, continues or ends the search for a node. Returns the search if a member is trying to reach the node.
+   *
+   * The search of an owned node begins with its owner's report (reports.ts). A node without an owner continues the
+   * search that the status records, or gets a new one once a member tries to attach. The search ends if this partition
+   * may not run services, if the node is lost or booting for the first time, or if no member may own it or tries to.
+   */
   #updateSearch(terms: OwnershipTerms, attempt: Attempt | undefined, context: ControllerContext): Search | undefined {
     const { node: name } = terms;
     const { writer, nowMs } = context;
     const state = remoteState(writer.working, name);
     const owner = liveOwner(name, context);
     const isRebooting = owner === undefined && isGuestRebooting(terms, writer.working);
+    // The member that is trying. Nobody tries while a guest reboots, so the coordinator stands in to keep the count
+    // going.
     const member = owner?.member ?? attempt?.member ?? (isRebooting ? context.config.self : undefined);
 
     let search = this.#searches.get(name);

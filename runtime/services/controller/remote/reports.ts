@@ -1,5 +1,6 @@
 // Handles what the members report about remote nodes: that they have attached to one, have lost it, or have reached its
 // daemon. A report names its session by the epoch, which tells the present owner from a former one.
+// docs/internals/remote-nodes.md has the terms; search.ts explains a search.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import { LOST } from "../../../model/cib/remote-nodes.ts";
@@ -58,7 +59,6 @@ export function handleReport(
       else endSession(report, from, context);
       break;
     case "remote-answers":
-      /** Handles a member's report that the daemon has answered its dial. */
       answered(ownership, report, from, context);
       break;
     case "remote-moved":
@@ -67,6 +67,13 @@ export function handleReport(
   }
 }
 
+/**
+ * Handles a member's report that it has attached to the daemon. The member becomes the owner, except in three cases:
+ * - A later epoch was issued meanwhile, so this session is ended.
+ * - The node has rebooted, and its connection is managed. It is recorded as off.
+ * - The daemon fell silent unannounced while it was starting or promoting a resource, and a new daemon answers. That
+ *   resource's agent may still be running, so the node is lost.
+ */
 function attached(
   ownership: Ownership,
   report: Extract<RemoteReport, { type: "remote-attached" }>,
@@ -115,10 +122,12 @@ function silent(
 ): void {
   const search = new Search(silentMs, allowedMs, nowMs);
   search.resume(owner, remoteState(writer.lastCommitted, remote)?.attributes[SILENCE]);
+  // An announced restart is allowed more time than the detection time.
   search.isUnannounced = allowedMs <= ownership.detectionMs(remote);
   ownership.beginSearch(remote, search, nowMs);
 }
 
+/** Handles a member's report that the daemon has answered its dial. */
 function answered(ownership: Ownership, { remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
   const search = ownership.searchOf(remote);
   const { members = [], isManaged = true, isRestartable = false } = ownership.termsOf(remote) ?? {};
@@ -129,6 +138,7 @@ function answered(ownership: Ownership, { remote, epoch }: Session, member: Node
   if (search === undefined || isStalled) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
   if (members.includes(member) || !isManaged) search?.answered(member, !isManaged, context.nowMs);
 
+  // The dial began before the last epoch was issued, so its answer may be outdated.
   if (epoch !== issuedEpoch(context.writer.working, remote)) return;
 
   // The node stays lost if it has an owner, which notices the return itself, or if its fence has begun. A guest that

@@ -1,7 +1,8 @@
 // Decides whether the result of an operation on a remote node's connection is recorded, and what follows from it.
 //
 // These operations only carry out what ownership.ts decides. If n1 fails to attach while n2 may still reach the node,
-// recording that failure would get a healthy node fenced. So a failure counts only where ownership.ts agrees.
+// recording that failure would get a healthy node fenced. So a failure counts only where ownership.ts agrees. See "Who
+// owns a node" in docs/internals/remote-nodes.md.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
@@ -27,6 +28,7 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
 
   const { id: name } = resource;
   const owner = liveOwner(name, context);
+  // "Not running" means that this member has no session, as after a takeover. It says nothing about the node.
   if (action === "monitor" && result.rc === OCF.notRunning) {
     // A connection that had failed before is not probed again, because the scheduler still needs that failure.
     const cib = context.writer.working;
@@ -39,9 +41,11 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
     return isDismissed;
   }
 
+  // Only an attempt to attach has an epoch.
   if (meta[EPOCH_META] === undefined || belongsInHistory(ownership, result, context)) return false;
 
   reprobe(name, member, context);
+  // The move has failed, and the node stays with its owner. Outside a search, the target is excluded for now.
   if (action === "migrate_from" && owner !== undefined && owner.member !== member) {
     if (ownership.searchOf(name) === undefined)
       setUnreached(name, context, (id, isMarked) => isMarked || id === member);
@@ -51,7 +55,15 @@ export function dismissResult(ownership: Ownership, result: OperationResult, con
   return true;
 }
 
-/** Whether the result of an attempt belongs in the history. */
+/**
+ * Whether the result of an attempt to attach (a start or migrate_from of the connection) belongs in the history:
+ * - A success does, if its member is the owner now.
+ * - A failed migration never does. It shows only that the target has not got the node.
+ * - A start that failed for a specific cause, such as a missing key, always does.
+ * - A start with a generic error has not reached the node. During a search, it counts only once the time of the search
+ *   is over. Without a search, it counts only for a guest or a bundle's replica, and only if the coordinator has not
+ *   revoked the attempt.
+ */
 function belongsInHistory(ownership: Ownership, result: OperationResult, context: ControllerContext): boolean {
   const { action, resource, meta } = result.operation;
   if (!isFailure(result)) return liveOwner(resource.id, context)?.member === result.node;
@@ -85,7 +97,12 @@ export function followResult(
 }
 
 /**
- * Handles a failed attempt to attach. Only a generic error means that the node is unreachable; a missing key does not.
+ * Handles a failed attempt to attach to a node without an owner. Only a generic error means that the node is
+ * unreachable; a missing key does not. While the search has time left, another member may still reach the node, so such
+ * an error changes nothing.
+ *
+ * Otherwise the search ends. A node that is known to run nothing just waits for its daemon. Any other node is lost if
+ * it was unreachable.
  */
 function attemptFailed(
   ownership: Ownership,

@@ -21,7 +21,7 @@ export class Search {
   readonly allowedMs: number;
   /** The last sign of life, or else the begin of the search. */
   readonly heardMs: number;
-  /** It began with an owner's report, and not with an announced restart. */
+  /** The search began with an owner's report of a silence, and the daemon had not announced a restart. */
   isUnannounced = false;
   #countedMs: number;
   /** The time of the last step. Undefined while nobody tries. */
@@ -100,7 +100,7 @@ export class Search {
    * Whether the present member has tried long enough to be replaced. It gets longer if the daemon has answered it too.
    */
   isTurnOver(nowMs: number): boolean {
-    const isOutdone = this.#member !== undefined && !this.reaches(this.#member, nowMs);
-    return this.#triedMs >= (isOutdone ? Math.min(ATTACH_MS, this.allowedMs / 4) : this.allowedMs / 2);
+    const isMemberUnanswered = this.#member !== undefined && !this.reaches(this.#member, nowMs);
+    return this.#triedMs >= (isMemberUnanswered ? Math.min(ATTACH_MS, this.allowedMs / 4) : this.allowedMs / 2);
   }
 }

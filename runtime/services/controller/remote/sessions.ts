@@ -1,5 +1,5 @@
 // Reads and writes who owns each remote node. A session is one member's ownership, and is identified by its epoch. The
-// record is in the status, so the next coordinator continues from it.
+// record is in the status, so the next coordinator continues from it. docs/internals/remote-nodes.md has the terms.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -79,6 +79,7 @@ export function endSession({ remote, epoch }: Session, member: NodeId, context: 
 
   const owner = ownerOf(writer.working, remote);
   if (owner?.epoch === epoch) writer.write([stateEdit(remote, { in_ccm: "false", [OWNER]: null })]);
+  // The same member owns the node under another epoch, so its connection runs and needs no probe.
   else if (owner?.member === member) return;
   if (isHealthyOn(writer.working, `${member}`, remote)) reprobe(remote, member, context);
 }

@@ -1,4 +1,5 @@
-// Decides which services wait for a remote node that is not connected, because they may be running there.
+// Decides which services wait for a remote node that is not connected, because they may be running there. See "What
+// waits for a node" in docs/internals/remote-nodes.md, which also defines "unresponsive".
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";
@@ -77,7 +78,12 @@ export class UnconnectedNodes {
     return this.#run.graph.ownerships?.find((terms) => terms.node === node)?.mayRun?.includes(resource) ?? true;
   }
 
-  /** Whether the cluster has started nothing on the node since it was empty, and the node will not answer soon. */
+  /**
+   * Whether the plan need not wait for the node's probes, because the cluster has started nothing there since the node
+   * was empty, and the node will not answer soon. That holds for a node that has not been connected since, if:
+   * - it is unresponsive, and either is recorded as running nothing or is a guest that the cluster has booted; or
+   * - it is a guest whose machine is being started just now.
+   */
   #isSkippable(node: string, cib: Element): boolean {
     const state = remoteState(cib, node);
     if (state?.attributes["expected"] === "member") return false;

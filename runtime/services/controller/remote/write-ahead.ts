@@ -31,10 +31,11 @@ export function canSend(
   // Only a primary view issues an epoch, or activates a resource on a remote node.
   if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
 
-  // The fence's result would be taken to cover what is started over the new connection.
+  // Do not connect to a node that is being fenced. The end of the fence would mark it as empty, although services may
+  // have started over the new connection.
   if (operation.action === "start" && context.isFencingRemote(operation.resource.id)) return false;
 
-  // A probe of an earlier plan may still find a service there.
+  // Do not disconnect a node while it is being probed, as for an earlier plan. The probe may still find a service.
   if (operation.action === "stop" && isConnection(operation.resource) && all.isProbing(operation.resource.id))
     return false;
 

@@ -1,7 +1,7 @@
 // Reconciles each <node_state in_ccm crmd join expected> with the view, in the form of Pacemaker 2.1.5.
 //
 // A member is online. An absent node is down if it left cleanly or was fenced, and otherwise unclean until it is fenced
-// or returns.
+// or returns. See ../node-states.md.
 
 import { childNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import { stepOf } from "../../../kernel/cib/version.ts";

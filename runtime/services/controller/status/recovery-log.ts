@@ -86,7 +86,13 @@ export class RecoveryLog {
     context.report({ ...recoveryEvent("resources-down", [], text), node: node.name });
   }
 
-  /** Call after the result is written. `before`: the CIB without it. */
+  /**
+   * Follows the roles that a result gains or loses. Call it after the result is written. `before`: the CIB without it.
+   *
+   * A successful start or promotion ends the resource's outage. A stop, a demotion or a failure is only remembered at
+   * first, because a planned move is no outage. The remembered resources are logged as down when a fault occurs, or if
+   * they were stopped during a recovery or without quorum.
+   */
   result(result: OperationResult, isFault: boolean, before: Element, context: ControllerContext): void {
     const { action, resource } = result.operation;
     const wanted = ROLE_AFTER[action] ?? NONE;

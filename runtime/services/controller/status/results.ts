@@ -120,6 +120,7 @@ export function failureEdits(
     edits.push(attributeEdit(cib, nodeId, `fail-count-${suffix}`, next));
   }
   if (!context.ignored && operation.intervalMs > 0) {
+    // A failed recurring monitor also updates `systole-crashes-…`, which counts such failures in a row.
     const name = crashesAttribute(operation.resource.id);
     const sinceSeconds = count === undefined ? undefined : context.nowEpochSeconds - Number(last);
     const crashes = nextCrashes(transientAttribute(cib, nodeId, name), sinceSeconds, operation.intervalMs);

@@ -168,7 +168,13 @@ export class StatusWriter {
     this.#workingTree = withEdits(cib, editsOf(this.#waiting));
   }
 
-  /** Takes the kernel's answer to a batch. Returns a warning if all attempts have failed. */
+  /**
+   * Takes the kernel's answer to a batch. Returns a warning if all attempts have failed.
+   *
+   * A refused batch of several items is sent again item by item. Any other failed batch is repeated, up to
+   * `MAX_WRITE_ATTEMPTS` times in all. Then its edits are dropped, unless `insist` still needs one: that batch is tried
+   * again after a pause.
+   */
   onResponse(id: string, outcome: ChangeOutcome): string | undefined {
     const batch = this.#batch;
     if (batch?.id !== id) return undefined;

@@ -1,5 +1,6 @@
 // Aborts a live migration that cannot succeed, and marks the histories that a migration makes unreliable. The marks are
-// in the status, so they outlast the coordinator. scheduler/observe/broken-migrations.ts decides what follows.
+// in the status, so they outlast the coordinator. scheduler/observe/broken-migrations.ts decides what follows. A mark
+// is an attribute of the resource's history on one node, and names the node at the other end.
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { AWAITS_MIGRATION, FAILED_MIGRATION, isMigration } from "../../../model/history/entries.ts";

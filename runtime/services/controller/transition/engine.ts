@@ -3,7 +3,7 @@
 // Operations of an aborted transition may still be running. Actions on related resources (planning/related.ts) wait for
 // them; others proceed, and fencing never waits. If the new plan has an identical action, it adopts the pending
 // operation: the result then confirms that action. When the last old operation on a set of related resources ends, the
-// plan is recomputed.
+// plan is recomputed. ../README.md has the terms and an example.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -65,7 +65,7 @@ export class TransitionEngine {
   readonly #operationRetries = new OperationRetries();
   readonly #recorded = new RecordedResults();
   /** The sets of related resources on which an operation of another transition is pending. */
-  #held = new Set<string>();
+  #blockedSets = new Set<string>();
   /**
    * A deleted resource is still starting. Without a result it is no orphan yet, so the plan does not wait for its stop.
    */
@@ -95,7 +95,7 @@ export class TransitionEngine {
       start: graph.attributes["failed-start-offset"] ?? "INFINITY",
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
     };
-    this.#held.clear();
+    this.#blockedSets.clear();
     this.#hasResults = false;
     this.#unconnected = new UnconnectedNodes(this.run, this.pendingOperations);
     const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
@@ -127,7 +127,7 @@ export class TransitionEngine {
     this.fences.clear();
     this.#sync.clear();
     this.#recorded.clear();
-    this.#held.clear();
+    this.#blockedSets.clear();
     this.#aborted.clear();
     this.#arrivals.clear();
     this.#preNotifications.clear();
@@ -144,8 +144,8 @@ export class TransitionEngine {
   advance(context: ControllerContext, isWanted: Wanted): void {
     const { run } = this;
     if (run === undefined) return;
-    if (this.#sync.isOver) this.#finishOld(context);
-    this.#held = this.pendingOperations.setsOfOthers(run.number, this.#related);
+    if (this.#sync.isOver) this.#sendOwedActions(context);
+    this.#blockedSets = this.pendingOperations.setsOfOthers(run.number, this.#related);
     const starting = this.pendingOperations.startedByOthers(run.number);
     this.#isOrphanStarting = starting.some((resource) => !isConfigured(context.writer.working, resource));
     for (const node of this.#unconnected?.skippable(context.writer.working) ?? []) this.#probes?.skipOn(node);
@@ -175,7 +175,7 @@ export class TransitionEngine {
       attempt(action);
     }
     // Adopting a pending operation does not count against the batch limit.
-    for (const { transition, operation } of this.#held.size > 0 ? this.pendingOperations.all : []) {
+    for (const { transition, operation } of this.#blockedSets.size > 0 ? this.pendingOperations.all : []) {
       if (transition !== run.number) for (const action of run.candidatesOf(operation.resource.id)) attempt(action);
     }
     for (const action of run.clusterCandidates()) attempt(action);
@@ -203,7 +203,10 @@ export class TransitionEngine {
     return this.run !== undefined && this.fences.delaysUnfencing(this.run, action);
   }
 
-  /** Starts a ready action, unless it has to wait. Returns whether its state has changed. */
+  /**
+   * Starts a ready action, unless it has to wait. Returns whether its state has changed. `members` is the number of
+   * members that may run resources, on which the default batch limit depends.
+   */
   #tryStart(run: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {
     if (action.kind === "cluster") return this.#tryCluster(run, action, context);
     const node = nodeOf(action, context);
@@ -222,17 +225,18 @@ export class TransitionEngine {
     if (running !== undefined) {
       const wanted = running.transition === run.number ? undefined : this.#operationOf(run, action, context);
       const same = wanted === undefined ? undefined : this.pendingOperations.same(node.id, wanted);
+      // Do not adopt an operation that this plan was told to wait for, or whose notifications its own transition sends.
       if (same === undefined || same.holds === run.number || this.#aborted.notifiesOf(same)) return false;
       this.#aborted.ended(same, false);
       same.transition = run.number;
       same.actionId = action.id;
       run.start(action.id);
-      this.#held = this.pendingOperations.setsOfOthers(run.number, this.#related);
+      this.#blockedSets = this.pendingOperations.setsOfOthers(run.number, this.#related);
       return true;
     }
 
     const { pendingOperations } = this;
-    if (this.#isHeld(resource) || pendingOperations.isFull(run.graph, members)) return false;
+    if (this.#isBlockedByOld(resource) || pendingOperations.isFull(run.graph, members)) return false;
     if (this.#isOrphanStarting && (action.operation === "start" || isProbe(action))) return false;
     if (pendingOperations.atMigrationLimit(run.graph, action, node.id)) return false;
     // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the
@@ -263,7 +267,7 @@ export class TransitionEngine {
   }
 
   /** Sends the arrivals and notifications that aborted transitions still owe. */
-  #finishOld(context: ControllerContext): void {
+  #sendOwedActions(context: ControllerContext): void {
     this.#arrivals.send(this.run?.number, this.pendingOperations, context);
 
     for (const { run, action } of this.#aborted.candidates) {
@@ -318,8 +322,8 @@ export class TransitionEngine {
   }
 
   /** True if an operation of an older transition is pending on a related resource. */
-  #isHeld(resource: string): boolean {
-    return this.#held.size > 0 && this.#held.has(this.#related.setOf(resource));
+  #isBlockedByOld(resource: string): boolean {
+    return this.#blockedSets.size > 0 && this.#blockedSets.has(this.#related.setOf(resource));
   }
 
   /** True if the resource was left running on an absent node. The scheduler handles that only with fencing enabled. */
@@ -335,7 +339,7 @@ export class TransitionEngine {
 
   #tryCluster(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
     if (action.operation === "stonith") return this.fences.tryStart(run, action, context);
-    if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
+    if (action.primitive !== undefined && this.#isBlockedByOld(action.primitive.id)) return false;
     const node = nodeOf(action, context);
     if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(run, node)) return false;
     run.start(action.id);
@@ -363,6 +367,7 @@ export class TransitionEngine {
       context.send(node, { type: "operation-noted", callId });
     };
 
+    // "noted": the result is a repetition of one that is committed already.
     const before = this.#recorded.check(node, incarnation, callId);
     if (before !== "new") {
       if (before === "noted") acknowledge();
@@ -380,6 +385,7 @@ export class TransitionEngine {
       return;
     }
 
+    // The agent could not be called, so the service is untouched. Probe it instead of recording a failure.
     const isUntried = isUntriedRestart(result, this.run?.graph, context);
     if (isUntried) cleanUp({ resource: operation.resource.id, node: nodeName(context.config, node) }, context);
 
@@ -446,7 +452,7 @@ export class TransitionEngine {
   /** The plan was made while this operation ran, so replan once nothing related is pending. */
   #oldOperationEnded(pending: PendingOperation, failed: boolean, context: ControllerContext): void {
     const { resource, action } = pending.operation;
-    this.#finishOld(context);
+    this.#sendOwedActions(context);
     const stillHeld = this.pendingOperations.hold(this.run?.number ?? 0, resource.id, this.#related);
     if (failed || !stillHeld) context.replan(`${action} of ${resource.id}, which was still running, has ended`);
   }

@@ -28,7 +28,10 @@ export interface PendingOperation {
   actionId: number;
   /** Sent in this view, or reported by its node in this view. */
   confirmed: boolean;
-  /** The transition that this operation blocks, and that must therefore not adopt it. */
+  /**
+   * The number of a later transition that waits for this operation to end, and so must not adopt it (take its result
+   * for that of an identical action).
+   */
   holds?: number;
   /** Its node was told in this view to abort it. */
   isAborted?: boolean;
@@ -46,6 +49,7 @@ export class PendingOperations {
   /** The operations that do not wait for an unresponsive node. Only they count against the limits. */
   get progressing(): readonly PendingOperation[] {
     const unresponsive: ReadonlySet<NodeKey> = this.unresponsive;
+    // An operation with an epoch starts or migrates a connection, whose id is the name of the remote node.
     const targetOf = ({ node, operation: { meta, resource } }: PendingOperation) =>
       EPOCH_META in meta ? resource.id : node;
     return this.all.filter((pending) => !unresponsive.has(targetOf(pending)));

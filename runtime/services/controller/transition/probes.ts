@@ -7,6 +7,8 @@
 // - With placement by utilization, they wait for every probe, because unprobed resources occupy capacity that seems
 //   free.
 // - Every activation waits for the probe of a deleted service, because any resource may have replaced that service.
+//
+// Resources are related if constraints, groups or clones connect them (planning/related.ts).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { append } from "../../../kernel/objects.ts";
@@ -138,6 +140,7 @@ export class Probes {
     return false;
   }
 
+  /** Whether the probe is ready or running, on a node other than a remote node that is silent or slow to attach. */
   #isProgressing(id: number): boolean {
     return this.#run.isOpen(id) && !this.#unresponsive.has(this.#run.action(id)?.node ?? "");
   }

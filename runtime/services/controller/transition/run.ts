@@ -1,7 +1,8 @@
 // Execution state of one transition graph.
 //
 // An action is ready when all its inputs are confirmed; pseudo actions are confirmed at once. Ready actions are ordered
-// by priority, then id.
+// by priority, then id. ../README.md has the terms. Pre- and post-notifications tell the instances of a clone of an
+// action, before and after it.
 
 import { append } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -192,7 +193,10 @@ export class TransitionRun {
   }
 
   /**
-   * Aborts the transition. Running operations finish, and what has happened is still announced; nothing else starts.
+   * Aborts the transition. Running operations finish. Of the remaining actions, only pseudo actions and notifications
+   * may still run, and only those that tell a clone's instances what has happened already: the ones with the priority
+   * INFINITY, as in Pacemaker, and the ones that lead up to a stop or demotion that a finished fence has implied.
+   *
    * The fence of a node that `isOff` counts as done, whoever has done it. The next plan takes over the other fences.
    */
   abort(isOff: (nodeId: string) => boolean): void {
@@ -211,10 +215,10 @@ export class TransitionRun {
   /** Confirms the fences of nodes that are off, and fails all others. Returns the confirmed ones. */
   #settleFences(isOff: (nodeId: string) => boolean): Step[] {
     const fences = [...this.#steps.values()].filter(({ synapse }) => isFence(synapse.action));
-    const downing = fences.filter(({ synapse }) => fenceActionOf(synapse.action) !== "on");
-    for (const { id, synapse } of downing) if (isOff(synapse.action.nodeId ?? "")) this.confirm(id);
+    const powerOffs = fences.filter(({ synapse }) => fenceActionOf(synapse.action) !== "on");
+    for (const { id, synapse } of powerOffs) if (isOff(synapse.action.nodeId ?? "")) this.confirm(id);
     for (const { id } of fences) this.fail(id);
-    return downing.filter(({ state }) => state === "confirmed");
+    return powerOffs.filter(({ state }) => state === "confirmed");
   }
 
   /**

@@ -22,6 +22,7 @@ export function isUntriedRestart(
   if (!isUncallable(reason) || !(goesDown || isReload(action)) || meta["on_fail"] === "fence") return false;
 
   const entries = historyOf(working, `${node}`, resource.id)?.children ?? [];
+  // The history already showed that the agent cannot be called, so the plan has allowed for that.
   const wasKnown = entries.some(({ attributes }) => isUncallable(attributes["exit-reason"]));
   const planned = graph?.synapses.map((synapse) => synapse.action) ?? [];
   const here = planned.filter(({ primitive, nodeId }) => primitive?.id === resource.id && nodeId === `${node}`);

@@ -36,6 +36,8 @@ export function writeResult(
 
   const text = formatResult(result, node.name, failed);
   const { action, resource } = result.operation;
+  // A probe that finds the service running changes the plan, but is logged as no failure. A failed reload that the
+  // service has survived is logged as a failure, but does not change the plan.
   const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
   const code = isBad ? `${action}-failed` : `${action}-done`;
   const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";

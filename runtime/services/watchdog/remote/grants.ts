@@ -1,5 +1,8 @@
 // Renews the watchdog leases of remote nodes. Two members grant leases, the coordinator and one other, so that no
 // single failure ends a lease. Only the coordinator arms and disarms watchdogs, and records promises.
+//
+// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
+// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import { sanitizeMessage } from "../../../kernel/cib/content.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
@@ -179,7 +182,8 @@ export class LeaseGrants {
   }
 
   /**
-   * The remote nodes that need a lease. A node that is known to be off needs none. After a restart of all members, no
+   * The remote nodes that need a lease: those that are armed or have a record of a promise, and, while watchdog fencing
+   * is in use, those that are connected. A node that is known to be off needs none. After a restart of all members, no
    * node is known to be off.
    */
   #leasedNodes(isWanted: (node: string) => boolean): RemoteEndpoint[] {

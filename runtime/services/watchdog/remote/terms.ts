@@ -1,5 +1,8 @@
 // Decides what a member answers to a remote node's request for a lease, and what the cluster records about its
 // watchdog.
+//
+// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
+// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import { deviceTimeoutMs, isLeaseLongEnough, leaseMs, leastTotalMs } from "../../../kernel/watchdog/types.ts";
 import type { WatchdogUse } from "../../../model/watchdog.ts";
@@ -30,6 +33,11 @@ export interface LeaseTerms {
   readonly problem?: string;
 }
 
+/**
+ * The answer to one request. Over successive requests, the node is first told to arm its watchdog, then gets a lease,
+ * and only once it holds that lease is its promise recorded. So the cluster never relies on a watchdog that would not
+ * fire in time.
+ */
 export function leaseTerms(situation: LeaseSituation): LeaseTerms {
   const { request, use, recordMs, detectionTimeoutMs } = situation;
   if (use === undefined || request.isLeaving) return withdrawal(situation);
