@@ -51,6 +51,7 @@ function excessOver(size: Size, next: Element, previous: Element, members: numbe
   const remotes = [...remoteNodes(next).values()].filter(({ kind }) => kind !== "bundle");
   const connections = remotes.filter(({ kind }) => kind === "remote").length;
   const probes = members + remotes.length * (1 - connections / count);
+  // The resources fit even if every node probes them.
   if (count <= mostWith(1 + probes)) return undefined;
 
   // If the configuration limits probes, count only one probe for each resource.

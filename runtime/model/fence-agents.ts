@@ -1,4 +1,5 @@
-// Rules for calling the fence agents of ClusterLabs (`fence_NAME`): refusals, reboots and the plug argument.
+// Rules for calling the fence agents of ClusterLabs (`fence_NAME`): refusals, reboots and the plug argument. A plug is
+// the name by which a device knows its target, such as an outlet or a virtual machine.
 // Source: ClusterLabs/fence-agents, agents/*.
 
 import type { Element } from "../kernel/cib/element.ts";

@@ -81,7 +81,7 @@ export function* orderCycles(
   yield* eachInSteps(edges, (edge) => {
     if (isMeant(edge.source)) lastEdges.set(components.get(edge.from), edge);
   });
-  // Symmetrical orderings form the same cycle of starts and of stops.
+  // A symmetrical ordering closes both a cycle of starts and a cycle of stops. Report it once, as the cycle of starts.
   const closing = new Map<Element, Edge>();
   for (const edge of lastEdges.values())
     if (!closing.has(edge.source) || !edge.from.isStop) closing.set(edge.source, edge);

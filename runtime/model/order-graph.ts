@@ -131,6 +131,8 @@ class Builder {
       const needsAll = parseBoolean(set.attributes["require-all"]) ?? true;
       this.#addSequence(order, set, side);
       if (previous !== undefined && isBinding) {
+        // require-all=false lets a start proceed after any one member of the earlier set, so no single edge is certain.
+        // It does not relax stops.
         if (previous.needsAll || isStop(previous.side.action)) this.#join(order, previous.side, side);
         if (isSymmetrical && (needsAll || !isStop(side.action)))
           this.#join(order, inverted(side), inverted(previous.side));

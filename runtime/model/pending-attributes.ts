@@ -47,6 +47,8 @@ export function pendingAttributes(cib: Element, moment: Moment): PendingAttribut
     }),
   }));
   return names.flatMap((name): PendingAttribute[] => {
+    // An attribute is pending if its source has just started on a node that lacks it. Without such a source, it is
+    // pending only if no node has it and any resource has just started.
     const lacking = nodes.filter(({ attributes }) => !attributes.has(name));
     const started = lacking.flatMap((node) => node.started);
     const source = started.find(({ attribute }) => attribute === name);

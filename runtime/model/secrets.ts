@@ -233,15 +233,16 @@ function hasReferences({ attributes, children }: Element): boolean {
 
 /**
  * Redacts the digests in the histories of resources with redacted parameters. An entry keeps `op-secure-digest` if that
- * excludes all those parameters, and the scheduler then compares this digest.
+ * excludes all those parameters, and the scheduler then compares this digest. `changed`: the result of
+ * `changedResources`.
  */
 function withoutDigests(
   top: Element,
   changed: ReadonlyMap<string, ReadonlySet<string>>,
   cleanText: (text: string) => string,
 ): Element {
-  const clean = (each: Element, gone: ReadonlySet<string> | undefined): Element => {
-    const names = each.name === "lrm_resource" ? changed.get(baseId(each.attributes["id"] ?? "")) : gone;
+  const clean = (each: Element, enclosingNames: ReadonlySet<string> | undefined): Element => {
+    const names = each.name === "lrm_resource" ? changed.get(baseId(each.attributes["id"] ?? "")) : enclosingNames;
     const kept = mapChildren(each, (child) => clean(child, names));
     if (each.name === "nvpair" && each.attributes["name"] === "#digests-all")
       return withAttributes(kept, { value: REDACTED });

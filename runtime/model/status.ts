@@ -185,7 +185,8 @@ function* readHistories(
 
 /**
  * Sets `leftRunning` for a member that has left cleanly while services were active there. Such a node is not fenced if
- * all those services are unmanaged, or must keep running for a guest (cib/guest-holds.ts).
+ * all those services are unmanaged, or must keep running for a guest (cib/guest-holds.ts). `upgrade` means that it has
+ * the transient attribute `maintenance`, which `systole stop --keep-services` sets.
  */
 function withLeftRunning(
   node: NodeFacts,
@@ -341,6 +342,10 @@ function nodeStatuses(
   });
 }
 
+/**
+ * The cause and the obstacle, if an online member is due to be fenced but the fence has to wait (fencing/waits.ts). The
+ * cause is a restart without a clean stop that probes cannot account for, or else a failed stop (`isBlocked`).
+ */
 function waitingFenceOf(
   { state, nodeState }: NodeFacts,
   isBlocked: boolean,

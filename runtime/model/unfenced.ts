@@ -32,7 +32,7 @@ export function statefulResources(cib: Element): string[] {
     .map(({ id }) => id);
 }
 
-function fencingSwitches(cib: Element): string[] {
+function enabledFencingProperties(cib: Element): string[] {
   const { values } = propertiesOf(cib, lastWritten(cib));
   return propertyNames("stonith-enabled").filter((name) => isTrue(values.get(name)));
 }
@@ -41,7 +41,7 @@ function ticketConstraints(cib: Element): string[] {
   return constraintsOf(cib).flatMap(({ name, attributes }) => (name === "rsc_ticket" ? (attributes["id"] ?? "") : []));
 }
 
-function connectedNodes(cib: Element): string[] {
+function remoteNodeLabels(cib: Element): string[] {
   return [...remoteNodes(cib).values()].map(({ kind, name, bundle }) =>
     bundle === undefined ? `The ${kind} node ${name}` : `The primitive in the bundle ${bundle}`,
   );
@@ -59,7 +59,7 @@ export function unfencedObstacle(cib: Element, previous?: Element): string | und
     return find(cib).filter((one) => !known.has(one));
   };
 
-  const [fencing] = added(fencingSwitches);
+  const [fencing] = added(enabledFencingProperties);
   if (fencing !== undefined)
     return `${fencing} is true, but the unfenced mode fences no node. To get fencing: systole cluster unfenced off`;
 
@@ -67,7 +67,7 @@ export function unfencedObstacle(cib: Element, previous?: Element): string | und
   if (ticket !== undefined)
     return `The constraint "${ticket}" needs a ticket, and the unfenced mode cannot revoke one on a node that is cut off. Delete the constraint, or use fencing.`;
 
-  const [node] = added(connectedNodes);
+  const [node] = added(remoteNodeLabels);
   if (node !== undefined)
     return `${node} cannot be used in the unfenced mode: both sides of a partition would control it. Remove it, or use fencing.`;
 

@@ -59,7 +59,10 @@ const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined =>
   return { ...use, objection: { cause, fix: "Set it to stop." } };
 });
 
-/** A node's promise that its watchdog resets it within `totalMs`. */
+/**
+ * A node's promise that its watchdog resets it within `totalMs`. It is stored as a permanent node attribute
+ * (records/node-records.ts).
+ */
 export interface WatchdogPromise {
   readonly totalMs: number;
   /** The SBD disk on which it also obeys a fence message, and only that while the other nodes are unreachable. */

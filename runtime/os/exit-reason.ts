@@ -14,7 +14,10 @@ function removalMark(socket: string): string {
   return `${socket}.removed`;
 }
 
-/** Do not call after a disk failure: the write could block the exit, and the peers rely on this node's silence. */
+/**
+ * `isRemoved`: the node was removed from its cluster. Do not call this after a disk failure: the write could block the
+ * exit, and the peers rely on this node's silence.
+ */
 export function saveExitReason(socket: string, text: string, isRemoved = false): void {
   try {
     if (isRemoved) writeFileSync(removalMark(socket), "", { mode: 0o600 });

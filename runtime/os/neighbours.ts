@@ -47,6 +47,7 @@ function checksum(bytes: Buffer): number {
 }
 
 function neighbourAdvertisement(hardware: Buffer, address: Buffer): Buffer {
+  // Type, code, two bytes of checksum (filled in below), and four of flags.
   const start = Buffer.from([NEIGHBOUR_ADVERTISEMENT, 0, 0, 0, OVERRIDE_FLAG, 0, 0, 0]);
   const message = Buffer.concat([start, address, Buffer.from([TARGET_HARDWARE_OPTION, 1]), hardware]);
   const ends = [address, bytesOf(ALL_NODES.address)];

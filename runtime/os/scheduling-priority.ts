@@ -173,6 +173,7 @@ function scheduleThreads({ granted, nice }: PriorityState): void {
     // The thread may be gone, or the value not permitted.
     if (granted.cpu === "nice") tryOrUndefined(() => setPriority(thread, nice));
 
+    // In the first round, every thread but the main thread is one of V8's helpers.
     const isHelper = scheduledThreads.length === 0 && thread !== process.pid;
     if (granted.cpu === "real-time") slices.set(thread, limitTimeSlice(thread, isHelper ? HELPER_SLICE_MS : SLICE_MS));
   }

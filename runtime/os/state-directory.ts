@@ -107,6 +107,10 @@ function refuseOtherStack(path: string, owner: Owner): void {
   }
 }
 
+/**
+ * Takes the lock, and returns its content: this process's pid, start time and boot id. The file is written under
+ * another name and then linked, so that it appears complete or not at all. The lock of a dead process is removed.
+ */
 function takeLock(path: string): string {
   const file = join(path, LOCK_FILE);
   const own = `${process.pid} ${processFacts(process.pid)?.startTicks ?? 0} ${bootId() ?? "unknown"}\n`;

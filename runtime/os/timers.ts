@@ -1,4 +1,4 @@
-// Node.js timers behind the driver's interface.
+// Node.js timers behind `Timers`, the interface through which a node's driver gets its time.
 
 import type { Timers } from "../kernel/driver.ts";
 import { nowMs } from "./clock.ts";

@@ -1,5 +1,6 @@
 // Carries a change from a user's view over to the whole CIB, so that what the user could not see is neither deleted nor
-// overwritten.
+// overwritten. The view is the part of the CIB that the user's ACLs allow to read (rights.ts). Children are matched by
+// their sibling key (writes.ts): their name, id and order.
 
 import { childrenNamed, type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
 import { append } from "../../kernel/objects.ts";

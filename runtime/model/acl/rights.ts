@@ -1,7 +1,8 @@
 // Applies a user's rules to one CIB: the access to each element, and the part that the user may read.
 //
 // A permission covers a subtree, and the deepest match wins. On one element, deny beats write, and write beats read.
-// What nothing matches is denied.
+// What nothing matches is denied. The exception is the view of a tag (tag-view.ts): where no permission applies, it
+// makes single elements or subtrees readable (`shows`).
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { selectBySteps } from "../xpath/select.ts";

@@ -39,6 +39,10 @@ const startsWithAny = (operand: string, prefixes: readonly string[]): string =>
 
 const hasAnyName = (names: readonly string[]): string => names.map((name) => `@name='${name}'`).join(" or ");
 
+/**
+ * The XPaths of a tag's resources and of their location constraints. `isOwn` builds the condition that an id names one
+ * of these resources, or a group or primitive within one.
+ */
 function pathsOf(tag: string) {
   const members = `${CONFIGURATION}/tags/tag[@id='${tag}']/obj_ref/@id`;
   const resources = `${CONFIGURATION}/resources//*[@id=${members}]`;

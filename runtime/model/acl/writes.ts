@@ -1,4 +1,6 @@
-// Judges the difference between two CIBs by a user's rules.
+// Judges the difference between two CIBs by a user's ACL rules (rules.ts). To change an element's attributes, or to
+// create it, the user needs write access to that element. To delete it, or to reorder its children, the user needs
+// write access to everything below it, too.
 
 import { type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";

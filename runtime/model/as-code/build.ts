@@ -65,6 +65,10 @@ function optionSet(owner: string, kind: string, values: Values | undefined): Ele
   return pairSet(kind, `${owner}-${kind}`, pairsOf(values), generatedId);
 }
 
+/**
+ * Builds the element for a part of the file. `around`: the kind of the enclosing group or clone, which decides the
+ * default operations.
+ */
 export function elementOf(part: Part, agents: Agents, around?: Collection["kind"]): Element {
   if (part.kind === "element") return rawElement(part, agents, part.name);
   if (part.kind === "alert") return alert(part, agents);

@@ -1,5 +1,7 @@
-// Exports a configuration as a `ClusterDocument`. Each high-level form is built again and compared with the original
-// element; if they differ, the raw element is exported, so nothing is lost.
+// Exports a configuration as a `ClusterDocument` (document.ts), from which text.ts prints a TypeScript file. An element
+// has a high-level form, such as `resource(...)`, and a raw form, `element(...)`, which mirrors the XML. Each
+// high-level form is built again (build.ts) and compared with the original element. If they differ, the raw form is
+// exported, so nothing is lost.
 
 import {
   childNamed,
@@ -151,6 +153,7 @@ class Exporter {
     return { set, pairs };
   }
 
+  /** Exports a resource in its best form that loses nothing. `around`: the kind of the enclosing group or clone. */
   part(element: Element, around?: Collection["kind"]): Part {
     const found = this.#forms(element).find((part) => this.#roundTrips(part, element, RESOURCES, around));
     return found ?? this.raw(element, RESOURCES);

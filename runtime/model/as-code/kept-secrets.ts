@@ -35,6 +35,11 @@ interface Position {
   readonly inParameters?: boolean;
 }
 
+/**
+ * The secrets in the value of an nvpair or recipient. The whole value is secret if the agent declares that. For a
+ * parameter that the agent does not describe, the name decides. Otherwise only embedded passwords count, and in alerts
+ * the path of a URL. A part that could be an ordinary word is represented by the whole value.
+ */
 function secretsIn({ name: kind, attributes }: Element, position: Position, declared: ReadonlySet<string>): string[] {
   const { name = "", value = "" } = attributes;
   if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];

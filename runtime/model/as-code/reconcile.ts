@@ -1,6 +1,7 @@
 // Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids,
 // insignificant order and comments are kept, as are nodes, runtime state (state.ts) and some settings that the file
-// does not mention (unmentioned.ts).
+// does not mention (unmentioned.ts). Throughout, `wanted` is an element of the file, and `running` its counterpart in
+// the cluster.
 
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
@@ -62,7 +63,11 @@ function operationAttributes(wanted: Element, running: Element): Readonly<Record
   return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;
 }
 
-/** Keys for matching an element without a user id: an exact key, then a looser one. */
+/**
+ * Keys for matching an element without a user id: an exact key, then a looser one. The looser key leaves out what an
+ * edit is likely to change: the interval of an operation, the address of a recipient, and the score and content of a
+ * constraint.
+ */
 function matchKeys(element: Element): readonly [string, string] {
   const { name, attributes, children } = element;
   const twice = (mark: string): readonly [string, string] => [mark, mark];
@@ -173,7 +178,11 @@ class Reconciler {
     return { name: wanted.name, attributes, children };
   }
 
-  /** The part to keep of a running element that the file omits, if any. `above`: the names of its ancestors. */
+  /**
+   * The part to keep of a running element that the file omits, if any. Nodes, runtime state and empty containers stay
+   * whole. An attribute set stays with those of its pairs that stay (unmentioned.ts). Everything else is deleted.
+   * `above`: the names of its ancestors.
+   */
   #remainder(child: Element, above: readonly string[], hasNewAgent: boolean): Element | undefined {
     if (above.includes("nodes") || this.#state.has(child) || isEmpty(child, above.length === 1)) return child;
     if (child.name === "nvpair") return isKeptUnmentioned(child, above, hasNewAgent) ? child : undefined;
@@ -184,6 +193,11 @@ class Reconciler {
     return children.some(({ name }) => name === "nvpair") ? { ...child, children } : undefined;
   }
 
+  /**
+   * The attributes of a reconciled element: those of the file, with the running id in place of a generated one. A node
+   * keeps the attributes that the file omits. An ordering or rule that means the same as its counterpart keeps its
+   * running spelling, so that no change is reported.
+   */
   #attributes({ wanted, running }: Pair, parent: string | undefined): Readonly<Record<string, string>> {
     const { id, ...given } = wanted.attributes;
     const was = running?.attributes ?? {};
@@ -239,11 +253,11 @@ class Reconciler {
 /** Finds a set that holds only state and can take these options too. Systole's internal sets do not qualify. */
 function reusableSet(set: Element, free: Iterable<Element>): Element | undefined {
   if (!OPTION_SETS.has(set.name) || !isPlain(set)) return undefined;
-  const isHome = (old: Element): boolean =>
+  const canTakeOptions = (old: Element): boolean =>
     old.name === set.name &&
     isPlain(old) &&
     !(old.name === "cluster_property_set" && old.attributes["id"]?.startsWith("systole-"));
-  return [...free].find(isHome);
+  return [...free].find(canTakeOptions);
 }
 
 /** Replaces each generated id with a real id that is unique in the configuration. */
@@ -273,9 +287,9 @@ export function reconcileElement(wanted: Element, running: Element, above: reado
 function withoutOrphanedMoves(configuration: Element, running: Element): Element {
   const has = (one: Element, id = ""): boolean =>
     resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
-  const isIdle = (child: Element): boolean =>
+  const isOrphanedMove = (child: Element): boolean =>
     isMove(child) && has(running, child.attributes["rsc"]) && !has(configuration, child.attributes["rsc"]);
-  const sections = configuration.children.map((section) => filterChildren(section, (child) => !isIdle(child)));
+  const sections = configuration.children.map((section) => filterChildren(section, (child) => !isOrphanedMove(child)));
   return withChildren(configuration, sections);
 }
 

@@ -157,7 +157,11 @@ export interface Applicable {
   readonly ignored: readonly string[];
 }
 
-/** A file's <configuration> without the values that belong to agents and the cluster. */
+/**
+ * A file's <configuration> without the values that belong to agents and the cluster. While `cluster stop` overrides a
+ * property, the file's value is stored under the prefix KEPT, from which `cluster start` restores it
+ * (edits/cluster-stop.ts).
+ */
 export function applicable(wanted: Element, running: Element): Applicable {
   const isAgents = agentValuesOf(running);
   const referenced = referencedIds(wanted, referencedIds(running));

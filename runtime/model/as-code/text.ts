@@ -19,7 +19,10 @@ function onOneLine(code: Code): string {
   return `${code.open}${space}${code.items.map(onOneLine).join(", ")}${space}${code.close}`;
 }
 
-/** `used`: the columns taken by other text on the line. */
+/**
+ * Prints code on one line if it fits. Otherwise, a call whose last argument is a list or an object breaks only that
+ * argument, and any other list gets one line for each item. `used`: the columns taken by other text on the line.
+ */
 function print(code: Code, margin: string, used: number): string {
   const line = onOneLine(code);
   if (typeof code === "string" || code.items.length === 0 || margin.length + used + line.length <= WIDTH) return line;
@@ -166,6 +169,7 @@ export function fileText(document: ClusterDocument, opening: readonly string[]):
     more: list(more.map((part) => writer.part(part))),
   });
   const names = { open: "import {", items: [...writer.used].sort(), close: "}" };
+  // In the result, 24 and 16 are the columns taken by the text around the import list and around the call.
   const comments = opening.map((line) => `// ${escapeInvisible(line)}\n`).join("");
   return `${comments}\n${print(names, "", 24)} from "systole/config";\n\nexport default ${print(call("cluster", [content]), "", 16)};\n`;
 }

@@ -6,11 +6,12 @@ import { isClone } from "./resources.ts";
 export const AGENT_SECTIONS = ["resources", "rsc_defaults", "alerts"];
 /** Elements that name an agent. */
 const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
-/** The only meta attributes that can make a resource unable to run (use-check.ts). */
+/** The only meta attributes that can make a resource unable to run (plugin-host/catalogue/use-check.ts). */
 const CHECKED_META = new Set(["remote-node", "clone-max", "promotable"]);
 
 /** The fingerprints of `configuration`, by id. Subtrees that it shares with `other` are skipped. */
 export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {
+  // `clone` is the checked part of the enclosing clone, or null outside a clone.
   const prints = new Map<string, string>();
   const visit = (element: Element, clone: unknown): void => {
     // A clone may get `promotable` from the defaults, or from a set of another resource.
@@ -28,6 +29,10 @@ export function agentFingerprints(configuration: Element, other: Element): Map<s
   return prints;
 }
 
+/**
+ * The parts of an element that enter its fingerprint. Of an operation only the name counts, and of meta attributes only
+ * CHECKED_META.
+ */
 function checkedPart({ name, attributes, children }: Element): unknown[] {
   if (name === "op") return [attributes["name"]];
   if (name !== "meta_attributes") return [attributes, ...children.flatMap(checkedPart)];

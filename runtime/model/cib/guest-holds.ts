@@ -36,11 +36,13 @@ export function isInMaintenance(cib: Element, configuration: Configuration, node
 }
 
 /**
- * The holds, by the id of the machine, or of a replica's container and address.
- *
- * A guest in maintenance always holds its machine. A single unmanaged service holds it only while its node is leaving
- * or has left, so that the machine can otherwise migrate, or stop for a lost ticket. A guest without services holds
- * nothing until the node has left. From then on it does, because the end of a hold would get the node fenced.
+ * The holds, by the id of the machine, or of a replica's container and address. `departure` describes the node that
+ * runs the machine.
+ * - A guest in maintenance holds its machine.
+ * - A single unmanaged service holds it only while the node is leaving or has left. At other times the machine must
+ *   remain free to migrate, or to stop for a lost ticket.
+ * - A guest without services holds nothing until the node has left. From then on it does, because the end of a hold
+ *   would get the node fenced.
  */
 export function guestHolds(
   cib: Element,

@@ -17,7 +17,7 @@ export function incrementalFilter(
     if (list === previous) return result;
 
     const before = previous;
-    // If `matches` throws, no verdict counts.
+    // Forget the previous list first: if `matches` throws, `verdicts` is only partly updated, and must not be reused.
     previous = [];
 
     const found: Element[] = [];

@@ -1,4 +1,5 @@
-// Cluster properties read without rules, where all nodes must count alike, whatever their release and clock.
+// Reads cluster properties without evaluating rules (`literalValue`). This is for the properties that all nodes must
+// read alike, whatever their release and clock, such as those that decide how votes are counted.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";

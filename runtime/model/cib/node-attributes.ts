@@ -47,6 +47,7 @@ export function ruleAttributes(cib: Element, moment: Moment, name: string): Read
   const { id = name, uname = name } = node?.attributes ?? {};
   const values = nodeAttributes(configuration, id, nodeState(cib, id));
   const { clusterName } = propertiesOf(cib, moment);
+  // The site is the permanent attribute site-name, else the name of the cluster, else the transient site-name.
   const site = permanentAttributes(configuration, name).get("site-name") ?? clusterName ?? values.get("site-name");
   const builtIn = {
     "#kind": kind === undefined ? "cluster" : kind === "remote" ? kind : "container",

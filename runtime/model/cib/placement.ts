@@ -1,4 +1,5 @@
-// What the configuration says about a resource on one node: `ctx.placement` of its agent.
+// What the configuration says about a resource on one node: whether it is banned or unmanaged there, and which virtual
+// IPs belong to it. Its agent gets this as `ctx.placement`.
 
 import type { Placement } from "../../../sdk/mod.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
@@ -62,7 +63,8 @@ function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration
     // A clone with an instance on every node does not tie its partners to each other.
     if (id !== start && plainClones.has(id)) continue;
 
-    // A group with a server and an address is a service of its own.
+    // Partners are the resources that must run on the same node. A partner that has both a server and an address is a
+    // service of its own, and is left out.
     for (const partner of partnersOf(cib, id)) if (!servers.has(partner) || !addresses.has(partner)) tied.add(partner);
   }
   return [...tied].flatMap((id) => addresses.get(id) ?? []);
@@ -102,6 +104,7 @@ function readerFor(node: NodeName, cib: Element, moment: Moment): (resource: Con
 /** By the id of the node. */
 const readers = cachedPerConfiguration(() => new Map<string, ReturnType<typeof readerFor>>());
 
+/** The placement of a resource that is no longer configured. */
 const OF_DELETED: Placement = { isExcluded: true, isUnmanaged: true, virtualIps: [] };
 
 export function placementOn(node: NodeName, instance: string, cib: Element, moment: Moment): Placement {

@@ -165,7 +165,10 @@ export function withTemplate(primitive: Element, template: Element): Element {
   ]);
 }
 
-/** The effective meta attributes, from the strongest source to the weakest. */
+/**
+ * The effective meta attributes. The sources, strongest first: the resource's XML attributes, its own sets, the sets of
+ * its ancestors, rsc_defaults, and the effective values of its parent.
+ */
 function metaOf(
   config: Element,
   parent: Lineage | undefined,

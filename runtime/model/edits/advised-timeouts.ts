@@ -37,8 +37,8 @@ export function adviceOf({ attributes: { id = "", timeout } }: Element): string 
 export type DefaultTimeout = (agent: Attributes, operation: Element) => string | undefined;
 
 /**
- * Reads op_defaults. A default that depends on the date does not count: at other times the operation would be left with
- * 20 seconds.
+ * Reads op_defaults. A default that depends on the date does not count: at other times the operation would have no
+ * timeout of its own, and get the built-in 20 seconds.
  */
 export function defaultTimeouts(configuration: Element | undefined): DefaultTimeout {
   const section = childNamed(configuration, "op_defaults");

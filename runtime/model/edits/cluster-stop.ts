@@ -28,6 +28,7 @@ const PLACE_SCORE = "999999";
  */
 const HELD: Readonly<Record<string, string>> = { "stop-all-resources": "true", "startup-fencing": "false" };
 
+/** Renames the cluster properties outside the hold. `rename` returns undefined for a name that stays. */
 function renames(cib: Element, rename: (name: string) => string | undefined): CibEdit[] {
   return propertySets(cib)
     .filter(({ attributes }) => attributes["id"] !== HOLD)
@@ -44,6 +45,7 @@ function renames(cib: Element, rename: (name: string) => string | undefined): Ci
 export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const { resources, nodes } = clusterStatus(cib);
   const running = resources.filter(isPlaced);
+  // If the cluster is stopped already, the notes of the first stop stay: only they describe the running cluster.
   const remotes = noteOf(cib, "remotes") ?? remoteNames(nodes, ({ state }) => state === "online");
   const own = {
     ...HELD,
@@ -73,6 +75,7 @@ export function exitNodesEdits(cib: Element): EditResult {
   const { resources, nodes } = clusterStatus(cib);
   const active = resources.flatMap(activitiesIn);
   const busy = new Set(active.filter(({ role }) => role !== "Stopped").map(({ node }) => node));
+  // All members exit. Only those that run nothing are noted as empty, and may stay down without a fence (`awayEdits`).
   const edits = [note(NOTES.ending, formatIncarnations(cib)), note(NOTES.empty, formatIncarnations(cib, busy))];
 
   const empty = remoteNames(nodes, ({ name, state }) => !busy.has(name) && state !== "unclean" && isSeen(cib, name));

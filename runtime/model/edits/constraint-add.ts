@@ -264,7 +264,11 @@ function lastResort(cib: Element, resource: string, node: string): Element | Ref
   };
 }
 
-/** The identity of a constraint: a new one replaces an existing one with the same key. */
+/**
+ * The identity of a constraint: a new constraint replaces an existing one with the same key. The key has what the
+ * constraint is about (resources, roles, node or condition), and leaves out its strength and options, such as the
+ * score. Undefined for a constraint that is never replaced.
+ */
 function keyOf(cib: Element, constraint: Element): string | undefined {
   // `last-resort-on NODE` contradicts any score for that node, so both get the same key.
   const node = lastResortNode(constraint);

@@ -42,7 +42,11 @@ function edgesFrom(order: Element, resource: string | undefined): Edge[] {
   return isTrue(order.attributes["symmetrical"] ?? "true") ? [[LAST - next, LAST - first]] : [];
 }
 
-/** Whether two orderings of the same two resources wait for each other during a restart. */
+/**
+ * Whether two orderings of the same two resources wait for each other during a restart. Each resource performs its
+ * actions in the order of ACTIONS. So there is a cycle if one ordering leads from A to B, and the other leads from the
+ * same or a later action of B back to the same or an earlier action of A.
+ */
 function formCycle(one: Element, other: Element): boolean {
   const ends = [one.attributes["first"], one.attributes["then"]];
   return ends.some((resource, at) =>
@@ -71,17 +75,17 @@ export function orderOf(
     ...(!isSymmetrical && { symmetrical: "false" }),
   });
 
-  const runs = ({ attributes }: Element, from: Step, to: Step): boolean =>
+  const isOrderedAs = ({ attributes }: Element, from: Step, to: Step): boolean =>
     attributes["first"] === from.id && attributes["then"] === to.id;
   const opposite = others.find(
     (other) =>
-      (runs(other, next, first) || (runs(other, first, next) && phaseOf(other) !== phaseOf(created))) &&
+      (isOrderedAs(other, next, first) || (isOrderedAs(other, first, next) && phaseOf(other) !== phaseOf(created))) &&
       formCycle(created, other),
   );
   if (opposite === undefined) return created;
 
   const { id } = opposite.attributes;
-  const remedy = runs(opposite, next, first)
+  const remedy = isOrderedAs(opposite, next, first)
     ? "Remove that first"
     : "An order also holds in reverse, unless it ends with symmetrical=false. Add that to both, or remove it";
   const text = `The opposite is configured: ${constraintText(opposite)} (${id}). ${remedy}: systole constraint remove ${id}`;

@@ -1,4 +1,7 @@
-// Expands `job with unpromoted db` into the standard constraints that it stands for.
+// Expands `job with unpromoted db` into the standard constraints that it stands for:
+// - with a score, one optional colocation with the replicas;
+// - without, a mandatory colocation with the replicas, and a ban from the nodes whose replica is not fit to take over;
+// - with `or promoted`, a mandatory colocation with any instance, a preference for the replicas, and the same ban.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";

@@ -15,7 +15,11 @@ const LABELS: Readonly<Record<string, string>> = {
   rsc_ticket: "ticket constraint",
 };
 
-/** Deletes one constraint, or else those that a sentence has added, as far as they still exist. */
+/**
+ * Deletes the constraint that `reference` names by its id or its text. If there is none, `reference` may be a shorthand
+ * that `constraint add` has expanded into several constraints (constraint-replica.ts). Then the main constraint must
+ * exist, and the others are deleted as far as they still exist.
+ */
 export function removeConstraint(cib: Element, reference: string): EditResult {
   const single = removeSingle(cib, reference);
   const sentences = expanded(cib, reference);

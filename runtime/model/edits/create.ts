@@ -196,7 +196,7 @@ function inGroup(cib: Element, group: GroupPlace, primitive: Element): Placed | 
   if (found === undefined) {
     const refusal = refusedId(cib, group.id, "group");
     if (refusal !== undefined) return refusal;
-    if (beside !== undefined) return findGroup(cib, group.id);
+    if (beside !== undefined) return notAGroup(cib, group.id);
     const groups = [...resourcePlaces(cib)].flatMap(([id, { element: one }]) => (one.name === "group" ? [id] : []));
     const created = element("group", { id: group.id }, [primitive]);
     const notes = [`The group "${group.id}" is new.${didYouMean(group.id, groups)}`];
@@ -208,7 +208,8 @@ function inGroup(cib: Element, group: GroupPlace, primitive: Element): Placed | 
   return { edits: joined.edits, whole: undefined, where: ` to the group "${group.id}"`, notes: [] };
 }
 
-function findGroup(cib: Element, id: string): Refused {
+/** The refusal for an id that names no group: the resource does not exist, or is of another kind. */
+function notAGroup(cib: Element, id: string): Refused {
   const found = findResource(cib, id);
   return "refused" in found ? found : { refused: `"${id}" is not a group.`, code: "not-a-group" };
 }
@@ -221,7 +222,7 @@ export function joinGroup(
   const found = findResource(cib, id);
   if ("refused" in found) return found;
   const { element: group, path } = found;
-  if (group.name !== "group") return findGroup(cib, id);
+  if (group.name !== "group") return notAGroup(cib, id);
   const beside = before ?? after;
   const at = group.children.findIndex((child) => child.attributes["id"] === beside);
   if (beside !== undefined && at < 0) {

@@ -81,6 +81,10 @@ function needsMember(cib: Element, place: ResourcePlace): boolean {
   return place.isFenceDevice || isPartOfNode;
 }
 
+/**
+ * With `to`, prefers that node and deletes the resource's other move constraints for it, such as an earlier ban.
+ * Otherwise, bans a node and deletes an earlier preference for it.
+ */
 export function moveEdits(cib: Element, id: string, options: MoveOptions): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;

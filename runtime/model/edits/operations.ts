@@ -111,6 +111,13 @@ class Editor {
     return refuse(`"${id}" has no such ${spec.name} operation. "systole resource show ${id}" lists its operations.`);
   }
 
+  /**
+   * Applies one `--op`. Its interval either selects a monitor or is the new value:
+   * - If it names no interval, or that of an existing monitor, the matching operations get its options.
+   * - Otherwise the existing monitors get the new interval: at most one for the promoted role, and one other. With
+   *   more, it is unclear which is meant, and the change is refused.
+   * - If no operation is left to change, one is added.
+   */
   set(spec: OperationSpec): Refused | undefined {
     if (Object.keys(spec.options).length === 0)
       return refuse(`Specify what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
@@ -149,8 +156,9 @@ class Editor {
     // An operation of the resource would hide those of its template.
     this.#copyInherited({ name, options });
     const isUnmonitored = isPromotable && matching(this.operations, { name, options: {} }).length === 0;
-    const needsRoles = isUnmonitored && parseIntervalMs(options["interval"]) > 0 && options["role"] === undefined;
-    const each: readonly OperationSpec["options"][] = needsRoles
+    const needsMonitorPerRole =
+      isUnmonitored && parseIntervalMs(options["interval"]) > 0 && options["role"] === undefined;
+    const each: readonly OperationSpec["options"][] = needsMonitorPerRole
       ? ["Promoted", "Unpromoted"].map((role, at) => ({ ...staggered(options, at), role }))
       : [options];
     for (const own of each) {
@@ -158,6 +166,7 @@ class Editor {
       const wanted = `${id}-${name}${role === undefined ? "" : `-${role.toLowerCase()}`}`;
       const created = element("op", { id: wanted, name, interval });
       this.operations.push(created);
+      // The empty timeout selects the advised timeout. `true`: the operation is new, and needs a unique id.
       this.#change(created, { timeout: "", ...own }, true);
     }
     return undefined;

@@ -136,7 +136,10 @@ export function updatePluginEdits(cib: Element, kind: string, name: string, vers
   return put(cib, { kind, name, current: version, previous: known.current }, text);
 }
 
-/** Swaps the current and previous versions, with their grants. */
+/**
+ * Swaps the current and previous versions, with their grants. `unproven` lets the restored version take over even if
+ * its monitor results differ from those of the current version.
+ */
 export function rollbackPluginEdits(cib: Element, name: string, kind?: string): EditResult {
   const known = findLocked(cib, name, kind);
   if ("refused" in known) return known;

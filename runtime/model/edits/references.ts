@@ -5,7 +5,10 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { idOf } from "../cib/elements.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, mapChildrenNamed, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
-/** The ids of the constraints that name a resource or tag: those that renaming it would change. */
+/**
+ * The ids of the constraints that name a resource or tag: those that renaming it would change. The new name in that
+ * test is arbitrary.
+ */
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
     .filter((constraint) => !sameElement(constraint, renamed(constraint, id, `${id}-`)))

@@ -18,7 +18,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const ids = new Set(resourceIds(top.element));
   const constraints = fromConstraints(cib, ids);
   const levels = fromLevels(cib, ids);
-  const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
+  const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDeviceLoss(cib, ids)];
   if (losses.length > 0 && !force) {
     const ungroup = commandLine("resource", "ungroup", id);
     const remedy =
@@ -125,7 +125,7 @@ function dependentsOf(constraint: Element, left: Element, ids: ReadonlySet<strin
 /**
  * Describes the loss if `ids` has the last fence devices: with fencing on and no device, the cluster starts nothing.
  */
-function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
+function lastDeviceLoss(cib: Element, ids: ReadonlySet<string>): string[] {
   const configuration = configurationAt(cib, lastWritten(cib));
   const devices = fenceDevicesOf(configuration);
   const isLast = devices.length > 0 && devices.every(({ id }) => ids.has(id));

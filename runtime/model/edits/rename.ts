@@ -44,6 +44,7 @@ export function renameResourceEdits(cib: Element, id: string, to: string): EditR
 
   const implied = (one: string) => (implicitResource(cib, one)?.bundle === from ? to + one.slice(from.length) : one);
   const next = renamed(configurationOf(cib), { id: (one) => (one === from ? to : implied(one)), node: implied });
+  // The results of drills (records/proofs.ts) rest on the primitives, so they survive the rename of a group or clone.
   const proofs = runsUnderId(place.element) ? [] : movedProofEdits(cib, from, to);
 
   const edits = [{ edit: "replace-configuration", element: next } as const, ...proofs];

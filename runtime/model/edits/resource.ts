@@ -12,7 +12,10 @@ export function isStopped(element: Element): boolean {
   return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
 }
 
-/** `selected`: the resources that the same command starts. */
+/**
+ * Enables a resource by deleting its target-role. If the resource defaults say Stopped, it sets Started instead.
+ * `selected`: the resources that the same command starts.
+ */
 export function startEdits(cib: Element, id: string, selected: readonly string[] = []): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -93,6 +96,7 @@ function overridesBelow(
     .filter((target) => isMeant(readOption(target, name) ?? ""));
 }
 
+/** Makes a resource managed (`wanted`) or unmanaged. `selected`: the resources that the same command changes. */
 export function manageEdits(cib: Element, id: string, wanted: boolean, selected: readonly string[] = []): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;

@@ -18,6 +18,7 @@ import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
 /** Replaces the parameter digest, and never matches one. */
 export const RESTART_REQUESTED = "restart-asked";
 
+/** The attributes that a request sets in the history entry of the start. null deletes an attribute. */
 const MARK: Readonly<Record<string, string | null>> = {
   "op-digest": RESTART_REQUESTED,
   "op-restart-digest": null,

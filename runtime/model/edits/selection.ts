@@ -56,6 +56,7 @@ export function selectResources(cib: Element, wanted: EditSelection): readonly s
   const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
   const resources = clusterStatus(cib).resources.flatMap((resource) => servicesIn(resource, wanted));
   const outermost = new Set(resources);
+  // A member that `servicesIn` has taken out of its group is also selected by the ids of the group and its clone.
   const namesOf = (resource: ResourceStatus): string[] => {
     const parents = outermost.has(resource) ? resourcePlaces(cib).get(resource.id)?.parents : [];
     return [resource.id, ...(parents ?? []).map(idOf)];

@@ -90,6 +90,10 @@ const DONE: Readonly<Record<TicketAction, readonly [done: string, already: strin
   ],
 };
 
+/**
+ * Plans a ticket command. A grant also ends a standby. A grant of a ticket that is not granted deletes `expires`, which
+ * is left from an earlier lease.
+ */
 export function ticketEdits(cib: Element, name: string, request: TicketAction, nowEpochSeconds: number): EditResult {
   const tickets = ticketsOf(cib);
   const ticket = tickets.find((one) => one.name === name);

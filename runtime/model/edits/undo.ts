@@ -34,7 +34,9 @@ export interface UndoTrees {
 /** No edits if the change is already reverted. Refused if later changes conflict with it. */
 export function undoEdits(number: number, { before, after, now }: UndoTrees): EditResult {
   const conflicts: string[] = [];
-  const attributes = mergeAttributes([without(after), without(before), without(now)], [], conflicts);
+  // The base of the merge is `after`: from there, one side leads back to `before`, and the other on to `now`.
+  const attributes = mergeAttributes([unstamped(after), unstamped(before), unstamped(now)], [], conflicts);
+  // The record of resources that have never run (records/never-run.ts) is no part of the change to undo.
   const [was, created, runs] = [withoutNeverRun(before), withoutNeverRun(after), now].map((tree) =>
     childNamed(tree, "configuration"),
   );
@@ -87,7 +89,7 @@ function lockEdits(now: Element, wanted: Element): CibEdit[] {
 }
 
 /** The attributes of <cib>, without the STAMPS. */
-function without(cib: Element): Readonly<Record<string, string>> {
+function unstamped(cib: Element): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(cib.attributes).filter(([name]) => !STAMPS.has(name)));
 }
 

@@ -41,6 +41,7 @@ export interface Update {
   readonly operations?: OperationChanges;
   /** The timeouts that the agent advises. */
   readonly advised?: Readonly<Record<string, string>>;
+  /** Accept unknown meta attributes. */
   readonly anyName?: boolean;
 }
 

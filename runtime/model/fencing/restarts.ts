@@ -77,7 +77,7 @@ export function restartIn(state: Element | undefined): (RestartReport & { incarn
  * Why the node cannot be sure that its unfinished operations have ended, if so. `earlier`: the incarnation that did not
  * stop cleanly.
  */
-function blindnessOf(state: Element | undefined, earlier: Incarnation): RestartFault | undefined {
+function unfinishedOperationsFault(state: Element | undefined, earlier: Incarnation): RestartFault | undefined {
   const report = restartIn(state);
   if (report === undefined || report.since > earlier) return "no-records";
   return report.hasPrograms ? "programs" : undefined;
@@ -94,12 +94,17 @@ export function restartFaultOf(
 ): RestartFault | undefined {
   const loopEpochSeconds = restartIn(state)?.loopEpochSeconds ?? Number.NEGATIVE_INFINITY;
   const isLoop = epochMs < loopEpochSeconds * 1_000 + LOOP_PERIOD_MS;
-  return blindnessOf(state, earlier) ?? (hasDoubts(state, earlier) ? "probe" : isLoop ? "crash-loop" : undefined);
+  return (
+    unfinishedOperationsFault(state, earlier) ??
+    (hasDoubts(state, earlier) ? "probe" : isLoop ? "crash-loop" : undefined)
+  );
 }
 
 /**
  * Whether this history entry is a probe that leaves open if a service of a restarted node runs, so that only a fence
- * can settle it.
+ * can settle it. That holds for any probe whose agent could not be called. It also holds for the failed probe of a
+ * service that the node had started, in three cases: the agent gave no exit code, the agent could not tell, or an
+ * unfinished operation may still change the service. Any other failure is an answer, and is recovered as usual.
  */
 export function isInDoubt(entry: Entry, state: Element | undefined, earlier: Incarnation): boolean {
   if (!isProbe(entry) || entry.status === STATUS.pending) return false;
@@ -108,7 +113,9 @@ export function isInDoubt(entry: Entry, state: Element | undefined, earlier: Inc
   if (isUncallable(reason)) return true;
   // Otherwise only the failed probe of a service that the node had started matters.
   if (progress !== "start" || verdictOf(entry, true) !== "failed") return false;
-  return entry.status !== STATUS.done || isUnreadable(reason) || blindnessOf(state, earlier) !== undefined;
+  return (
+    entry.status !== STATUS.done || isUnreadable(reason) || unfinishedOperationsFault(state, earlier) !== undefined
+  );
 }
 
 const probesIn = memoize((history: Element) => entriesOf(history).filter(isProbe));

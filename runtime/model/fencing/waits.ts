@@ -33,15 +33,18 @@ export function isHeldByMaintenance(cib: Element, configuration: Configuration, 
 }
 
 /**
- * The earlier incarnation of an online member that has restarted, until probes or a fence have accounted for its
- * services.
+ * The earlier incarnation (run of the node's process) of an online member that has restarted. Undefined once probes or
+ * a fence have accounted for the services of that incarnation.
  */
 export function unsettledIncarnation(state: Element | undefined): Incarnation | undefined {
   const { incarnation } = parseBootMark(state?.attributes[OPEN_INCARNATION]);
   return incarnation < Number(state?.attributes[INCARNATION]) ? incarnation : undefined;
 }
 
-/** Whether the fence for a failure may wait. `onFail` is as configured, without the default. */
+/**
+ * Whether the fence for a failure may wait. Only that for a failed stop may, unless the operator has asked for it with
+ * on-fail=fence. `onFail` is as configured, without the default.
+ */
 export function mayFenceWait({ operation }: Entry, onFail: string | undefined): boolean {
   return operation === "stop" && !sameText(onFail, "fence");
 }

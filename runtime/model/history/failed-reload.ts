@@ -36,6 +36,7 @@ export interface FailedReload {
 
 /** The instances whose last operation was such a reload. No other successful entry has an exit reason. */
 export function failedReloads(cib: Element): FailedReload[] {
+  // In transition-magic, "0:0;" stands for the status "done" and the exit code "ok" (entry-element.ts).
   const histories = nodeStates(cib).flatMap(historiesOf);
   return histories.flatMap(({ attributes: { id: resource = "" }, children }) =>
     children.flatMap(({ attributes }) => {

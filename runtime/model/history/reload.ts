@@ -16,5 +16,6 @@ export function recordedReload(history: Element | undefined): "start" | "promote
 
   const last = entriesOf(history).find(({ element }) => isLastOperation(element));
   if (last === undefined) return "start";
+  // The instance is promoted if its last operation was a successful promote, or a probe that found it promoted.
   return plainResult(last) === (last.operation === "promote" ? OCF.ok : OCF.promoted) ? "promote" : "start";
 }

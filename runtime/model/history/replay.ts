@@ -130,7 +130,13 @@ function successEffect(entry: Entry): Effect {
   return EFFECTS.get(entry.operation)?.succeeded ?? "active";
 }
 
-/** Whether a success ends the need to recover from an earlier failure. */
+/**
+ * Whether a success ends the need to recover from an earlier failure:
+ * - Nothing ends a LASTING recovery.
+ * - A stopped resource needs no recovery, nor does one that was stopped, started, promoted or migrated since.
+ * - A demote suffices only if the failure called for nothing more.
+ * - A monitor ends only a failure of the same monitor. A probe also ends that of a live migration.
+ */
 function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
   if (LASTING.has(recovery)) return false;
   if (success.result === OCF.notRunning) return true;
@@ -159,6 +165,10 @@ function applyFailure(state: Replay, entry: Entry, recovery: Recovery): void {
   if (scope !== undefined && state.excludes?.scope !== "cluster") state.excludes = { entry, scope };
 }
 
+/**
+ * The role to assume after a failure. An ignored failure counts as a success. Otherwise the resource counts as active,
+ * even after a failed start, so that recovery stops it. A failed demote leaves it promoted only if it is blocked.
+ */
 function failureEffect(entry: Entry, recovery: Recovery): Effect {
   const { operation } = entry;
   const effects = EFFECTS.get(operation);

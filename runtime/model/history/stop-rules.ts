@@ -61,7 +61,8 @@ export function sparedProgress(cib: Element, { entry, resource, hasLeft, onFail 
     return undefined;
   if (operation === "stop") return progress;
 
-  // A failed probe counts if no stop can follow it.
+  // A failed probe is normally followed by a stop, which decides. The probe itself blocks the resource only if no stop
+  // can follow: its node has left, or a failed stop blocks the resource already.
   const isFinal = hasLeft || nodeStates(cib).some((state) => blockedOn(state).has(resource));
   return isFinal && progress === "probe" ? progress : undefined;
 }

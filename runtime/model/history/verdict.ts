@@ -1,4 +1,5 @@
-// The meaning of a single history entry.
+// The meaning of a single history entry (entries.ts): whether the operation succeeded, and where a failure rules out a
+// retry.
 
 import { isPlainState, OCF, withoutDegradation } from "../cib/ocf-codes.ts";
 import { type Entry, isAssumed, isProbe, STATUS } from "./entries.ts";
@@ -9,7 +10,7 @@ import { type Entry, isAssumed, isProbe, STATUS } from "./entries.ts";
  */
 export type Verdict = "pending" | "succeeded" | "unusable" | "unknown" | "failed";
 
-/** Where a retry is pointless. */
+/** Where a failure makes a retry pointless: on its node, or on all nodes. */
 export type Scope = "node" | "cluster";
 
 const SCOPE_BY_RESULT: ReadonlyMap<number, Scope> = new Map([
@@ -43,8 +44,10 @@ export function plainResult({ result }: Entry): number {
 }
 
 /**
- * What an entry's result means. If the resource is not `managed`, "not running" is no failure, because an administrator
- * may stop it.
+ * What an entry's result means. A result succeeds if it is the exit code that the plan expected, with two additions:
+ * - A probe only asks for the state, so running, stopped and promoted all succeed.
+ * - If the resource is not `managed`, "not running" succeeds, because an administrator may stop it.
+ * An operation without an exit code of its agent, as after a timeout, has failed.
  */
 export function verdictOf(entry: Entry, managed: boolean): Verdict {
   if (entry.status === STATUS.pending) return "pending";

@@ -1,5 +1,6 @@
-// What a node reports about plugins: descriptions, offers, verifications, trials and traced calls. The plugin host
-// imports only the types.
+// The schemas of what a node reports about plugins: their descriptions, the check of a bundle before it enters the lock
+// (an offer) and afterwards (a verification), the test of a new version (a proof), and traced calls. The lock is the
+// cluster's list of plugins (records/plugin-lock.ts). The plugin host imports only the types.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -181,6 +182,7 @@ export const tracedCallSchema = closed({
   outcome: Type.String(),
   reason: Type.Optional(Type.String()),
   good: Type.Boolean(),
+  /** The calls that the plugin made through its capabilities, such as running a program. */
   deeds: Type.Array(capabilityCallSchema),
   /** Absent if it is empty. */
   log: Type.Optional(Type.Array(logLineSchema)),

@@ -30,6 +30,7 @@ const NO_PROPERTIES = element("crm_config");
 const traitsUnder = memoize((properties: Element) => {
   const added = lockIn(properties).plugins.flatMap((plugin) => {
     const { kind, name, current } = plugin;
+    // A plugin without grants is not approved yet, so its traits do not count.
     const traits = current.grants && recordedTraits(properties, plugin);
     return traits && isPluginKind(kind) ? [[referenceOf(kind, name), traits] as const] : [];
   });

@@ -28,6 +28,7 @@ export interface LateSetting {
   readonly effect: string;
 }
 
+/** A property of which earlier releases ignored some values: those for which `wasIgnored` is true. */
 interface LateOption {
   readonly names: readonly string[];
   readonly wasIgnored: (value: string, configuration: Element) => boolean;
@@ -71,6 +72,9 @@ const LATE_OPTIONS: readonly LateOption[] = [
 const OPTIONS_BY_NAME = new Map(LATE_OPTIONS.flatMap((option) => option.names.map((name) => [name, option])));
 const RECORD_NAMES = new Set(LATE_OPTIONS.flatMap(({ names }) => names.map((name) => `${ACTIVATION_PREFIX}${name}`)));
 
+/**
+ * True with a fence device or have-watchdog. Without either, earlier releases did not fence by the watchdog timeout.
+ */
 function hasOtherFenceMethod(configuration: Element): boolean {
   const hasDevice = (one: Element): boolean => one.attributes["class"] === "stonith" || one.children.some(hasDevice);
   const haveWatchdog = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "have-watchdog");

@@ -60,19 +60,19 @@ function isOfAgent(value: Value | undefined): boolean {
  * value that the operator has changed since `base` is not replaced.
  */
 export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptState {
-  const ours = valuesOf(running);
-  const theirs = valuesOf(wanted);
+  const runningValues = valuesOf(running);
+  const wantedValues = valuesOf(wanted);
   const original = base && valuesOf(base);
   const kept: string[] = [];
   let cib = wanted;
-  for (const key of new Set([...ours.pairs.keys(), ...(original?.pairs.keys() ?? [])])) {
-    const present = ours.pairs.get(key);
-    const given = theirs.pairs.get(key);
+  for (const key of new Set([...runningValues.pairs.keys(), ...(original?.pairs.keys() ?? [])])) {
+    const present = runningValues.pairs.get(key);
+    const given = wantedValues.pairs.get(key);
     const known = present ?? given;
     if (known === undefined || !isOfAgent(known)) continue;
     // The operator has edited this value.
     if (original !== undefined && textOf(original.pairs.get(key)) !== textOf(given)) continue;
-    const owner = theirs.owners.get(known.ownerKey);
+    const owner = wantedValues.owners.get(known.ownerKey);
     // Skip the value if its owner is deleted, or if `wanted` has it already.
     if (owner === undefined || (present && given && textOf(present) === textOf(given) && isOfAgent(given))) continue;
     const set = given?.path ?? [...owner, ...known.path.slice(-1)];
@@ -92,6 +92,10 @@ export function withoutAgentNames(parent: Element): Element {
   return withChildren(parent, children);
 }
 
+/**
+ * The edits that replace `given`, the pair in the new CIB, with `present`, the pair in the running CIB. Either may be
+ * absent. `set` is the path of the attribute set in the new CIB.
+ */
 function restoringEdits(cib: Element, set: CibPath, present: Value | undefined, given: Value | undefined): CibEdit[] {
   const isRenamed = given?.pair.attributes["id"] !== present?.pair.attributes["id"];
   const removal: CibEdit[] = given !== undefined && isRenamed ? [{ edit: "delete", path: pathOf(given) }] : [];

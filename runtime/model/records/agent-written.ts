@@ -41,7 +41,11 @@ export function referencedIds(configuration: Element | undefined, found = new Se
   return found;
 }
 
-/** Rewrites edits so that each nvpair they create or change is marked. */
+/**
+ * Rewrites edits so that the id of each nvpair that they create or change begins with MARK. An existing pair is deleted
+ * and written again under the new id. A pair that another element refers to keeps its id, because the reference would
+ * break.
+ */
 export function markedEdits(cib: Element, edits: readonly CibEdit[]): CibEdit[] {
   const markedId = (id = ""): string => freshId(cib, `${MARK}${id}`);
   const marked = (one: Element): Element =>

@@ -58,7 +58,7 @@ export function remoteKeyName(node: string): string {
   return `${REMOTE_KEY_PREFIX}${node}`;
 }
 
-/** A damaged record counts as absent. */
+/** By name. A damaged record counts as absent. */
 type Records = ReadonlyMap<string, SecretRecord>;
 
 interface RecordsByKind {

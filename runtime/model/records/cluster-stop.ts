@@ -1,5 +1,6 @@
 // Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set
-// that keeps all resources stopped and notes the previous state. See edits/cluster-stop.ts for the edits.
+// that keeps all resources stopped and notes the previous state. See edits/cluster-stop.ts for the edits. The set is
+// called the hold. An incarnation is one run of a node's process, numbered in ascending order.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
@@ -92,7 +93,10 @@ export function cleanlyStoppedIncarnation(cib: Element, id: string): number | un
   return incarnationsIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
 }
 
-/** True if automatic start was requested and all previous nodes are back. */
+/**
+ * True if automatic start was requested and all previous nodes are back. A member is back once it has a later
+ * incarnation than at the stop.
+ */
 export function isDueToStart(cib: Element, incarnationOf: (id: number) => number | undefined): boolean {
   if (!isTrue(noteOf(cib, "startAgain")) || missingRemoteNodes(cib).length > 0) return false;
   const incarnations = incarnationsIn(cib, "nodes");

@@ -35,6 +35,7 @@ export function copyTickets(cib: Element, incarnation: number, boot: string): st
 export function keptTickets(cib: Element, nodeId: string, boot: string, epochMs: number): TicketRecord[] {
   const kept = keptStateOf(cib, nodeId);
   const copy = tryParseJson(new Map(kept?.attributes).get(KEPT_TICKETS) ?? "");
+  // The copy counts only if the incarnation that stopped has written it, and the machine has not rebooted since.
   if (!validator.Check(copy) || copy.incarnation !== kept?.incarnation || copy.boot !== boot) return [];
 
   const states = copy.states.map((state) => element("ticket_state", state));

@@ -109,7 +109,7 @@ export function signatureOf(cib: Element, { setup: { text, secrets } }: Service)
 }
 
 /** True if the resource has been stopped, and its histories show neither a failure nor a running instance. */
-function hasEndedWell(cib: Element, id: string): boolean {
+function hasStoppedCleanly(cib: Element, id: string): boolean {
   const entries = nodeStates(cib).flatMap(
     (state) => childNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource", id)?.children ?? [],
   );
@@ -136,6 +136,7 @@ const deletedFrom = memoize((services: ReadonlyMap<string, Service>) =>
  */
 export function withNewResources(previous: Element, next: Element): Element {
   const [before, after] = [configuredServices(previous), configuredServices(next)];
+  // A change that brings in dc-version imports Pacemaker's CIB, whose resources may have run there.
   if (isFromPacemaker(next) && !isFromPacemaker(previous)) return next;
 
   const listed = neverRun(next);
@@ -148,13 +149,13 @@ export function withNewResources(previous: Element, next: Element): Element {
     if (!isSame && !listed.has(id)) added.push(id);
   }
 
-  const edits = delistingEdits(next, new Set(deletedFrom(after)(listed).filter((id) => hasEndedWell(next, id))));
+  const edits = delistingEdits(next, new Set(deletedFrom(after)(listed).filter((id) => hasStoppedCleanly(next, id))));
   while (added.length > 0) {
     const name = `${NEVER_RUN.name}${versionOf(previous).epoch}-${edits.length}`;
     edits.push(clusterRecordEdit(next, name, added.splice(0, IDS_PER_PROPERTY).join(" ")));
   }
 
-  // If the record does not fit, they count as having run.
+  // If the record does not fit into the CIB, the new resources count as having run.
   const edited = applyEdits(next, edits);
   return edited.ok ? edited.cib : next;
 }

@@ -31,7 +31,7 @@ export type PatchTurn = Static<typeof PatchTurn>;
 const PatchRecord = Type.Object({ turn: Type.Optional(PatchTurn), waiting: Type.Array(Type.String()) });
 export type PatchRecord = Static<typeof PatchRecord>;
 
-/** Undefined if the record is damaged. */
+/** The record, which is empty if none is stored. Undefined if it is damaged. */
 export function patchRecordOf(cib: Element): PatchRecord | undefined {
   return parsePatchRecord(recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"]);
 }

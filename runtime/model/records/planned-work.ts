@@ -16,7 +16,7 @@ export const PLANNED_PREFIX = "systole-planned-";
 export const SLOW_OPERATIONS = `${PLANNED_PREFIX}.slow`;
 export const SLOW_POLL_MS = 2_000;
 
-/** The mark of a command that was killed ends after this time. */
+/** The lease of a command that was killed ends after this time. */
 export const PLANNED_LEASE_MS = 60_000;
 
 /** The resources with a slow operation, and those whose agent is copying data in the background. */

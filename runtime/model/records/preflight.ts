@@ -129,8 +129,9 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
 }
 
 /**
- * The value of the attribute. Equal results give an equal text. `secretNames`: the parameters that agents declare
- * secret.
+ * The value of the attribute. Equal results give an equal text. The value has a size limit, which is spent in this
+ * order: stray copies, reasons, surveys. Resources with the same result share one entry. `secretNames`: the parameters
+ * that agents declare secret.
  */
 export function preflightText(
   results: readonly (readonly [Definition, Preflight, (Survey | undefined)?])[],
@@ -279,6 +280,7 @@ export function hasSurveys(cib: Element, node: string): boolean {
   return resultsOf(cib, node)?.surveys !== undefined;
 }
 
+/** False for the two placeholders that `preflightOf` returns if the node has reported no result. */
 export function isChecked(result: Preflight): boolean {
   return result !== NO_RESULTS && result !== NOT_CHECKED;
 }

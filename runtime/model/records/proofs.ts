@@ -101,8 +101,8 @@ export function basisOf(
 }
 
 /**
- * Whether a result still applies. If it is uncertain whether the files have changed, a proof lapses, but a failure
- * stays.
+ * Whether a result still applies: its definitions and files must be unchanged. If the `coverage` differs, it is
+ * uncertain whether the files have changed. Then a proof lapses, but a failure stays.
  */
 function holds({ basis, failure }: NodeResult, present: Basis | undefined): boolean {
   if (basis.definitions !== present?.definitions) return false;

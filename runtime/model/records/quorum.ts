@@ -1,6 +1,7 @@
 // Two records about quorum in the replicated log: the rules that are in effect, and the rules that an operator has
-// requested. The former follow the latter, as the voters follow the roster. Of an arbiter, the log knows only that
-// there is one: its address and token stay in the nodes' configuration files.
+// requested. The cluster brings the rules in effect into line with the request, as it brings the voters into line with
+// the roster (roster.ts). Of an arbiter, the log knows only that there is one: its address and token stay in the nodes'
+// configuration files. See runtime/kernel/quorum/README.md.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -19,6 +20,7 @@ export const quorumModeSchema = Type.Enum([...TIE_MODES, "unfenced"]);
 
 // Both records are open objects: a later release may add members.
 export const quorumRulesSchema = Type.Object({
+  // How a tie is decided. A change of the mode passes through `changing`, in which no half has quorum.
   mode: Type.Enum([...TIE_MODES, "changing"]),
   waitForAll: Type.Optional(Type.Boolean()),
   expectedVotes: Type.Optional(Type.Integer({ minimum: 1 })),

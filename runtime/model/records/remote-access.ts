@@ -22,6 +22,7 @@ export function awaitsKey(configuration: Element, node: string): boolean {
 
 /** True if the node has had a key, and its <node_state> shows neither that it is off nor that it runs nothing. */
 export function mayRunServices(configuration: Element, node: string, state: Element | undefined): boolean {
+  // node_fenced is absent until the node is connected, fenced or known to run nothing (`isSeen`, cib/remote-nodes.ts).
   const { node_fenced: fenced, expected } = state?.attributes ?? {};
   return !awaitsKey(configuration, node) && (fenced === undefined || expected === "member");
 }

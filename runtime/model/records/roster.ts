@@ -20,6 +20,7 @@ const nodeId = nodeEntrySchema.properties.id;
 
 export const fingerprintSchema = Type.String({ pattern: "^[0-9a-f]{12}$" });
 
+/** A node's generation rises when its machine is replaced. See `replaced` below. */
 export const MAX_GENERATION = 4_095;
 
 const nodeLinksSchema = Type.Object({ node: nodeId, links: nodeEntrySchema.properties.links });

@@ -267,6 +267,7 @@ export function isEmptyCluster(cib: Element): boolean {
   return !hasServices(cib) && !safetyRecords(cib).some(({ kind }) => kind === PLUGIN_LOCK);
 }
 
+/** The result of protecting a CIB's records. Unrelated to the `KeptState` of a stopped node (kept-state.ts). */
 export interface KeptState {
   readonly cib: Element;
   /** The sorted names of the records that `wanted` would have changed. */

@@ -81,7 +81,10 @@ export function revokeEdits(cib: Element, revocation: Revocation, key: string): 
   return [...removals(cib, epochMs, subject), ...(isClusterToken ? [] : [addition(WEB_REVOCATION, key, revocation)])];
 }
 
-/** Deletes the records about `subject`, and those that can no longer matter. */
+/**
+ * Deletes the tokens that `subject` names, and its earlier revocations, which the new one replaces. Also deletes the
+ * records that can no longer matter: tokens that expired long ago, and revocations whose tokens all have.
+ */
 function removals(cib: Element, nowEpochMs: number, subject = ""): CibEdit[] {
   const tokens = entriesOf(cib, WEB_TOKEN, TokenRecord).filter(
     ({ value }) => isNamedBy(value, subject) || value.expiresEpochMs + EXPIRED_RETENTION_MS < nowEpochMs,

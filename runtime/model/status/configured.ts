@@ -92,7 +92,8 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
 }
 
 /**
- * `inherited`: the defaults and templates; undefined when they have rules or references, so that nothing can be reused.
+ * Reads a top-level resource, or reuses the last reading if neither it nor `inherited` has changed. `inherited`: the
+ * defaults and templates. It is undefined if they have rules or references, and then nothing is reused.
  */
 function cachedResource(
   element: Element,

@@ -53,6 +53,10 @@ export interface HistoryContext {
   readonly onFail?: string | undefined;
 }
 
+/**
+ * Reads one <lrm_resource>. A failure is "spared" if the resource has never run, so that it is blocked and its node is
+ * not fenced (history/stop-rules.ts).
+ */
 export function readHistory(resource: Element, node: string, context: HistoryContext): ResourceOnNode {
   const id = resource.attributes["id"] ?? "";
   const base = baseId(id);
@@ -67,7 +71,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     promotable: context.promotable,
     managed: true,
     hasExpired: () => false,
-    // With on-fail=demote, nothing follows the demote.
+    // The replay here does not know each operation's on-fail. With "demote", a later demote ends the failure, as it
+    // must with on-fail=demote, where nothing else follows. With "block", a failed demote leaves the instance promoted.
     recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
   });
 

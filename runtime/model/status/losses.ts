@@ -17,7 +17,7 @@ export class NodeLosses {
 
   note({ code, node, severity, epochMs }: Event): void {
     if (!DEPARTURES.has(code) || node === undefined) return;
-    // A node that leaves on purpose causes no warning.
+    // A member that leaves on purpose causes an event without a warning, and does not count as lost.
     if (severity === "warning" || code === "remote-lost") this.#lostAtMs.set(node, epochMs);
     else this.#lostAtMs.delete(node);
   }

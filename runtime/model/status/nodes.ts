@@ -20,7 +20,10 @@ export const RELEASE = "systole-version";
  */
 export const OWNER = "systole-owner";
 
-/** An attribute of a remote node's <node_state>: the last EPOCH that a coordinator has issued for an owner. */
+/**
+ * An attribute of a remote node's <node_state>: the last EPOCH that a coordinator has issued for an owner. A higher
+ * epoch outdates earlier owners. It is normally the coordinator's time in milliseconds.
+ */
 export const ISSUED_EPOCH = "systole-epoch";
 
 /** The <node_state> attribute with the incarnation that it describes. */
@@ -131,7 +134,9 @@ function recordedConnection(nodeState: Element | undefined): DerivedState {
   return { state: holds(nodeState?.attributes["in_ccm"]) ? "online" : "offline" };
 }
 
-/** Accepts `true`, or a timestamp (since Pacemaker 2.1.7). */
+/**
+ * Whether `in_ccm` or `crmd` of a <node_state> is set: to true, to online, or (since Pacemaker 2.1.7) to a timestamp.
+ */
 function holds(text: string | undefined): boolean {
   return text !== undefined && (isTrue(text) || text === "online" || Number(text) > 1);
 }
@@ -164,7 +169,7 @@ function deriveState(
     return { state: "pending", reason: "it is a member, but is still joining" };
   }
 
-  // The node is not in the view.
+  // The node is not in the view. Its `account` is what the quorum layer knows about its absence.
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
   if (left || account === "fenced" || account === "loss-accepted") return { state: "offline" };
@@ -173,7 +178,11 @@ function deriveState(
   return { state: "unclean", reason: "it is no longer a member, and not confirmed off yet" };
 }
 
-/** The state from the status section alone, as Pacemaker's scheduler determines it. */
+/**
+ * The state from the status section alone, as Pacemaker's scheduler determines it. `in_ccm`: the node is in the
+ * membership. `crmd`: its daemon is up. `join`: it has joined the coordinator. `expected`: "down" if its absence is no
+ * failure.
+ */
 function recordedState(
   nodeState: Element | undefined,
   attributes: ReadonlyMap<string, string>,

@@ -13,14 +13,14 @@ export interface PendingOperation {
   readonly node: number | string;
 }
 
-interface Mark {
+interface PendingInstance {
   readonly instance: string;
   readonly node: string;
   readonly pending: string;
 }
 
 export function withOperations(status: ClusterStatus, operations: readonly PendingOperation[]): ClusterStatus {
-  const marks = new Map<string, Mark[]>();
+  const marks = new Map<string, PendingInstance[]>();
   for (const { action, resource, node: id } of operations) {
     const pending = PENDING[action];
     const node = status.nodes.find((one) => one.id === `${id}` && one.state !== "unclean" && one.state !== "offline");
@@ -37,7 +37,7 @@ export function withOperations(status: ClusterStatus, operations: readonly Pendi
   return { ...status, resources: status.resources.map(marked) };
 }
 
-function withMark(activities: readonly Activity[], { instance, node, pending }: Mark): readonly Activity[] {
+function withMark(activities: readonly Activity[], { instance, node, pending }: PendingInstance): readonly Activity[] {
   const present = activities.find((one) => one.node === node && (one.instance ?? instance) === instance);
   if (present !== undefined) return activities.map((one) => (one === present ? { ...one, pending } : one));
   if (pending !== "starting") return activities;

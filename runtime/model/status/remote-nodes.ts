@@ -1,6 +1,8 @@
 // Derives the state of remote, guest and bundle nodes, as the scheduler does. It follows from the state of the node's
 // connection resource and, for a guest, of its "host": the resource that runs its machine or container. The "owner" is
-// the member that holds the connection. This module also decides whether the state of the node's resources is known.
+// the member that holds the connection. This module also decides whether the state of the node's resources is known. A
+// node is "unobserved" if it may run services although no member is connected and no fence is due. A "handover" is a
+// change of the owner.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -135,7 +137,11 @@ function formerHost({ name }: NodeFacts, evidence: Evidence): string | undefined
   return activeOf(name, evidence).length === 0 ? undefined : hosts.find((host) => activeOf(host, evidence).length > 0);
 }
 
-/** The verdict if the connection fails because the node's key is lost or differs. Otherwise undefined. */
+/**
+ * The verdict if the connection fails because the node's key is lost or differs. Such a node is unclean if it may run
+ * services, because no member can see or stop them. Undefined if the ordinary rules apply: its host is off, it is
+ * connected anyway, it has never had a key, or it is disabled and runs nothing.
+ */
 function judgeKeyless(node: NodeFacts, host: string | undefined, evidence: Evidence): Verdict | undefined {
   const { name, nodeState } = node;
   const failures = (evidence.byResource.get(name) ?? []).flatMap(({ failedOperations }) => failedOperations);
@@ -148,6 +154,15 @@ function judgeKeyless(node: NodeFacts, host: string | undefined, evidence: Evide
   return isDisabled(node, evidence) ? undefined : { state: "offline", connection: "unreachable" };
 }
 
+/**
+ * The verdict for a remote node. The first case that applies decides:
+ * - It is connected, fenced, or in a handover.
+ * - It runs services that the cluster must leave alone. If it was disconnected on purpose, they were left running. If
+ *   it was lost while its connection is unmanaged, it is unobserved. Neither calls for a fence.
+ * - Its connection broke, or failed while it ran services. It is unclean if the cluster may fence it, else offline.
+ * - It runs services, and nothing has failed: it waits for a new owner.
+ * - It runs nothing, and is offline.
+ */
 function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   const connections = evidence.byResource.get(node.name) ?? [];
   const isManaged = managed(node.name, evidence);
@@ -209,7 +224,7 @@ function isInHandover({ state, nodeState }: NodeFacts, { epochMs, judged }: Evid
     record[OWNER]?.startsWith(`${member.id}.${member.nodeState?.attributes[INCARNATION]}.`) === true;
   if (state === "online" && [...judged.values()].some(isOwner)) return true;
 
-  // An epoch is a time by the coordinator's clock, which may be ahead.
+  // The issued epoch (nodes.ts) is the time at which the coordinator chose the owner. That clock may be ahead.
   const isRecent = epochMs !== undefined && Math.abs(epochMs - Number(record[ISSUED_EPOCH])) < HANDOVER_MS;
   return isRecent && record[LAST_HEARD] === undefined;
 }
@@ -227,6 +242,11 @@ function awaitsConnection({ nodeState, attributes }: NodeFacts): boolean {
   return isTrue(nodeState?.attributes[LEFT_RUNNING]) && !attributes.has("shutdown");
 }
 
+/**
+ * The verdict for a guest or a bundle's replica. Stopping its host is its fence. So after a failure of the host or of
+ * the connection, it is unclean only if it ran services and the cluster manages the host. A guest in maintenance is
+ * spared too, if it has only left (`hasLeft`) and no operation has failed.
+ */
 function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict {
   const hasOwner = ownerOf(node, evidence) !== undefined;
   const isMoving = !hasOwner && isInHandover(node, evidence);

@@ -133,6 +133,10 @@ function inactiveWord(resource: ResourceStatus, isDisabled: boolean, context: Co
   return isDisabled ? "disabled" : "stopped";
 }
 
+/**
+ * True if replicas run, no instance is promoted, and the configuration wants one to be. `words`: the states of the
+ * instances.
+ */
 function lacksPrimary(
   { activities, keptUnpromoted, disabled }: ResourceStatus,
   words: readonly ResourceWord[],
@@ -141,6 +145,10 @@ function lacksPrimary(
   return activities.every(({ role }) => role !== "Promoted" && role !== "Started");
 }
 
+/**
+ * The state of a resource from those of its instances and members: the most urgent one. If some are stopped and others
+ * run, it is "partly running".
+ */
 function combined(parts: readonly ResourceWord[]): ResourceWord {
   const worst = parts.reduce((a, b) => ((URGENCY.get(b) ?? 0) < (URGENCY.get(a) ?? 0) ? b : a));
   if (worst === "stopped" && parts.some((word) => RESOURCE_STATES[word].tone === "good" || word === "degraded"))

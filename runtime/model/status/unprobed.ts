@@ -32,7 +32,11 @@ export interface ProbeFacts {
   readonly nodes: readonly NodeFacts[];
 }
 
-/** Sets `unprobedOn` of each primitive that is active nowhere, but may run on a node that has not probed it. */
+/**
+ * Sets `unprobedOn` of each primitive that is active nowhere, but may run on a node that has not probed it. A node owes
+ * a probe for each resource while it may run services, and always for those that it left running at its last stop
+ * (records/kept-state.ts). A remote node is considered only while it is unseen (`isUnseenRemote`).
+ */
 export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts): Steps<ResourceStatus[]> {
   const { cib, configuration, configured, nodes } = facts;
   const inactive = inactiveIn(tree, new Set());

@@ -17,10 +17,11 @@ interface Dropped {
   readonly resources: Set<string>;
 }
 
-function collect(parent: Element, dropped: Dropped): void {
+/** Children come first, because a group or clone is dropped only if all its members are. */
+function collectDropped(parent: Element, dropped: Dropped): void {
   for (const child of parent.children) {
     const { id } = child.attributes;
-    collect(child, dropped);
+    collectDropped(child, dropped);
     if (id === undefined) continue;
     if (child.name === "primitive") {
       const { template } = child.attributes;
@@ -42,7 +43,7 @@ export function withoutDropped(configuration: Element): Element {
     const { id } = template.attributes;
     if (template.name === "template" && id !== undefined && isRemovedClass(template)) dropped.templates.add(id);
   }
-  if (section !== undefined) collect(section, dropped);
+  if (section !== undefined) collectDropped(section, dropped);
   if (dropped.templates.size === 0 && dropped.resources.size === 0) return configuration;
 
   const has = (id: string | undefined) => id !== undefined && dropped.resources.has(id);

@@ -47,7 +47,7 @@ function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
 }
 
 /** Resources and constraints known to be up to date. Every node checks after each change, which touches few of them. */
-const current = new WeakSet<Element>();
+const knownUpToDate = new WeakSet<Element>();
 
 /** True if the configuration is valid in schema 3.10 but not in 4.0. */
 export function needsFourthGeneration(configuration: Element): boolean {
@@ -56,9 +56,9 @@ export function needsFourthGeneration(configuration: Element): boolean {
 
 const hasObsoleteParts = memoize((section: Element): boolean =>
   section.children.some((child) => {
-    if (current.has(child)) return false;
+    if (knownUpToDate.has(child)) return false;
     if (isObsolete(child, section) || someWithin(child, isObsolete)) return true;
-    if (section.name === "resources" || section.name === "constraints") current.add(child);
+    if (section.name === "resources" || section.name === "constraints") knownUpToDate.add(child);
     return false;
   }),
 );
@@ -135,8 +135,8 @@ function upgradePair(pair: Element, set: Element, owner: Element): readonly Elem
   if (isRemovedMeta(name, set, owner)) return [];
   if (set.name !== "cluster_property_set" || !isOldProperty(name, value)) return [pair];
   if (name === "stonith-action") return [renamedPair(pair, name, "off")];
-  const better = RENAMED_PROPERTIES.get(name);
-  return better === undefined ? [] : [renamedPair(pair, better)];
+  const newName = RENAMED_PROPERTIES.get(name);
+  return newName === undefined ? [] : [renamedPair(pair, newName)];
 }
 
 /** <master> becomes a promotable clone, regardless of its own meta attributes. */

@@ -7,7 +7,10 @@ const REFERENCES = ["id-ref", "template"] as const;
 /** The longest chain of references: a primitive names a template, which names a set, which names a rule or a pair. */
 const LONGEST_CHAIN = 3;
 
-/** Counts elements, with each `id-ref` and `template` expanded. Takes linear time. */
+/**
+ * Counts elements, with each `id-ref` and `template` expanded. Takes linear time. Each pass uses the sizes that the
+ * previous pass has found, and so expands one more link of a chain.
+ */
 export function expandedSize(configuration: Element): number {
   let sizes = new Map<string, number>();
   let total = 0;

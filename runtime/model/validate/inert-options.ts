@@ -58,7 +58,10 @@ export const INERT_OPERATION_META: InertOptions<OperationMetaName> = {
   values: [],
 };
 
-/** What has no effect: the name, or `name=value`. Undefined if the setting has one, or is harmless. */
+/**
+ * The part of a setting that has no effect: the name, or `name=value`. Undefined if the setting has an effect, or is
+ * harmless.
+ */
 export function inertPart({ names, harmless, values }: InertOptions, name: string, value: string): string | undefined {
   if (!names.includes(name)) return values.find((setting) => setting === `${name}=${value.toLowerCase()}`);
 

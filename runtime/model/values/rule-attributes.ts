@@ -36,7 +36,7 @@ export function attributeHolds({ attributes }: Element, sources: AttributeSource
   const { attribute, value, type, "value-source": source = "literal" } = attributes;
   if (attribute === undefined) return false;
 
-  // Only a test for presence has no value.
+  // Without a value, only the operations "defined" and "not_defined" can hold.
   const operation = attributes["operation"]?.toLowerCase() ?? "";
   const actual = sources.nodeAttributes?.get(sources.expandName?.(attribute) ?? attribute);
   if (value === undefined) return operation === (actual === undefined ? "not_defined" : "defined");

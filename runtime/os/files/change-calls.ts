@@ -84,6 +84,10 @@ async function symbolicLink(target: string, path: string): Promise<void> {
   });
 }
 
+/**
+ * Copies owner, times, extended attributes and mode. If the owner cannot be set, the copy loses its set-id bits, which
+ * would otherwise give the rights of the copying user.
+ */
 async function copyMetadata(from: Buffer, to: Buffer, stats: Stats): Promise<void> {
   const hasOwner = await succeeds(fs.lchown(to, stats.uid, stats.gid));
   if (!hasOwner) await succeeds(fs.lchown(to, SAME_ID, stats.gid));

@@ -1,5 +1,6 @@
-// Runs the system calls with which plugins change files (`ctx.fs`). Each call has a file helper process to itself,
-// which is killed if the call times out or is aborted. See docs/internals/hung-file-systems.md.
+// Runs the system calls with which plugins change files (`ctx.fs`). Each call has a file helper process
+// (helper-main.ts) to itself, which is killed if the call times out or is aborted. An operation, such as one start of a
+// resource, is identified by its AbortSignal. See docs/internals/hung-file-systems.md.
 
 import type { Arguments } from "./calls.ts";
 import type { ChangeName } from "./change-calls.ts";

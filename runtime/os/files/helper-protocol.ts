@@ -1,4 +1,5 @@
-// The messages between a node and its file helper. Both are the same build, so nothing is validated.
+// The messages between a node and its file helper, the process that makes file system calls that may hang
+// (helper-main.ts). Both are the same build, so nothing is validated.
 
 import { serialize } from "node:v8";
 import type { Arguments, CallName, Results } from "./calls.ts";

@@ -122,6 +122,7 @@ function parseStatx(buffer: ArrayBuffer): InodeStatus {
   };
 }
 
+/** Formats a device number as MAJOR:MINOR, by the encoding of makedev(3). */
 export function majorMinor(number: bigint): string {
   return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
 }
@@ -139,6 +140,7 @@ async function statusByNode(path: string, followsLinks: boolean): Promise<InodeS
   };
 }
 
+/** `isCached` accepts the kernel's cached attributes, so that the server of a network file system is not asked. */
 export async function inodeStatus(path: string, followsLinks: boolean, isCached: boolean): Promise<InodeStatus> {
   const calls = native;
   if (calls === undefined) return await statusByNode(path, followsLinks);

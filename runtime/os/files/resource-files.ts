@@ -38,8 +38,8 @@ interface Isolation {
 /** Module state, because the threads that it protects belong to the whole process. */
 let isolation: Isolation | undefined;
 const scratch = Buffer.alloc(64 * 1024);
-const ownTurn = concurrencyLimit(OWN_CALLS);
-const lanes = new KeyedQueues<MountId>(CALLS_PER_MOUNT);
+const limitOwnCalls = concurrencyLimit(OWN_CALLS);
+const mountQueues = new KeyedQueues<MountId>(CALLS_PER_MOUNT);
 
 /**
  * Sends the calls on foreign file systems to the helper from now on. Only a node calls this; other processes make all
@@ -65,12 +65,12 @@ async function callOn<Name extends CallName>(
   name: Name,
   args: Arguments[Name],
 ): Promise<Results[Name]> {
-  if (mount === undefined || isolation === undefined) return await ownTurn(() => callHere(name, args));
+  if (mount === undefined || isolation === undefined) return await limitOwnCalls(() => callHere(name, args));
   const { callHelper } = isolation;
 
-  if (lanes.size(mount) >= MAX_WAITING_CALLS && name !== "close") throw hangingError();
+  if (mountQueues.size(mount) >= MAX_WAITING_CALLS && name !== "close") throw hangingError();
 
-  return await lanes.run(mount, () => callHelper(name, args));
+  return await mountQueues.run(mount, () => callHelper(name, args));
 }
 
 /** Makes a call on `path` in this process. Undefined unless that is a node, and the path is on its own file systems. */

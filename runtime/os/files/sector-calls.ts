@@ -1,4 +1,5 @@
-// Reads and writes single sectors of an open disk, in the node's file helper. The disk may be open for direct I/O.
+// Reads and writes single sectors of an open disk, in the node's file helper (helper-main.ts). The disk may be open for
+// direct I/O.
 
 import type { FileHandle } from "node:fs/promises";
 import { systemCode } from "../errors.ts";

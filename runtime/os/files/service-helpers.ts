@@ -47,7 +47,7 @@ const retired = new Set<Lease>();
  * The calls that were given up and have not ended. An equal call waits for their end, so that hanging calls do not pile
  * up.
  */
-const blocked = new Map<string, Promise<unknown>>();
+const abandonedCalls = new Map<string, Promise<unknown>>();
 const lateProbes = new Map<string, { readonly failures: ProbeFailure[]; readonly atMs: number }>();
 const oneAtATime = concurrencyLimit(1);
 
@@ -153,11 +153,11 @@ async function attempt<Name extends ServiceCallName>(
   }
 }
 
-function block(key: string, call: Promise<unknown>): void {
-  const ended = Promise.allSettled([blocked.get(key), call]).then(() => {
-    if (blocked.get(key) === ended) blocked.delete(key);
+function noteAbandoned(key: string, call: Promise<unknown>): void {
+  const ended = Promise.allSettled([abandonedCalls.get(key), call]).then(() => {
+    if (abandonedCalls.get(key) === ended) abandonedCalls.delete(key);
   });
-  blocked.set(key, ended);
+  abandonedCalls.set(key, ended);
 }
 
 /** Throws the error for a helper that has ended. It has no system code, because it says nothing about the file. */
@@ -179,12 +179,12 @@ export async function serviceCall<Name extends Exclude<ServiceCallName, "probeWr
   if (ownCall !== undefined) return await within(ownCall, caller);
 
   const key = JSON.stringify([caller.user, name, args]);
-  const earlier = blocked.get(key);
+  const earlier = abandonedCalls.get(key);
   if (earlier !== undefined) await within(earlier, caller);
 
   const perform = () =>
     attempt(caller, name, args, (call, lease) => {
-      block(key, call);
+      noteAbandoned(key, call);
       retire(lease);
     });
   // Repeat the call once if its helper has ended, except for a flush: the kernel reports a failed flush only once, so a
@@ -199,7 +199,7 @@ export async function serviceCall<Name extends Exclude<ServiceCallName, "probeWr
  */
 export async function probeWrites(caller: Caller, paths: string[]): Promise<ProbeFailure[]> {
   const key = JSON.stringify([caller.user, paths]);
-  if (blocked.has(key)) throw timedOut();
+  if (abandonedCalls.has(key)) throw timedOut();
 
   for (const [other, { atMs }] of lateProbes) if (nowMs() - atMs > LATE_RESULT_MS) lateProbes.delete(other);
   const late = lateProbes.get(key);
@@ -207,7 +207,7 @@ export async function probeWrites(caller: Caller, paths: string[]): Promise<Prob
   if (late !== undefined) return late.failures;
 
   const outcome = await attempt(caller, "probeWrites", paths, (call) =>
-    block(
+    noteAbandoned(
       key,
       call.then((ended) => ended && lateProbes.set(key, { failures: ended.result, atMs: nowMs() })),
     ),

@@ -35,8 +35,9 @@ async function disksOf(entry: string): Promise<string[]> {
 }
 
 /**
- * Whether a block device is local or shared. Both arguments are entries of sysfs. A virtual or SAS disk may be attached
- * to several machines, so it is unknown, unless the root file system is on it.
+ * Whether a block device is local or shared. Both arguments are entries of sysfs. It is local if it shares a disk with
+ * the root file system, and shared if all its disks are in SHARED_DISKS. Anything else is unknown, because a virtual or
+ * SAS disk may be attached to several machines.
  */
 export async function diskStorage(device: string, rootDevice: string): Promise<Storage> {
   const disks = await disksOf(device);

@@ -48,6 +48,7 @@ export class ConnectionLimit {
     this.#open.delete(keyOf(key));
   }
 
+  /** If all connections are authenticated, the oldest is evicted. */
   #evictOne(): void {
     const all = [...this.#open];
     const unauthenticated = all.filter(([, { authenticated: known }]) => !known);

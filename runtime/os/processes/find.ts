@@ -1,4 +1,5 @@
-// Finds processes by an environment marker, and signals them safely against pid reuse.
+// Finds processes by a marker, and signals them safely against pid reuse. A marker is an environment variable,
+// NAME=value. It differs from a mark, the number in a resource limit that a node's descendants inherit (marks.ts).
 
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";

@@ -1,4 +1,5 @@
-// Starts the node's helper processes, each with a channel for messages.
+// Starts the node's helper processes, each with a channel for messages: the spawner, which starts programs for a busy
+// node, and the file helper, which makes file system calls that may hang.
 
 import { Socket } from "node:net";
 import { fileURLToPath } from "node:url";
@@ -23,6 +24,7 @@ export function startHelper<Incoming, Outgoing>(
   { args, env = {} }: { readonly args: readonly string[]; readonly env?: Readonly<Record<string, string>> },
   receive: (message: Incoming) => void,
 ): Helper<Outgoing> {
+  // From the sources, a helper runs through tsx. In a build, it is a bundle beside this file.
   const entryPoint = import.meta.url.endsWith(".ts")
     ? ["--import", import.meta.resolve("tsx"), fileURLToPath(new URL(SOURCES[name], import.meta.url))]
     : [fileURLToPath(new URL(`./${name}.mjs`, import.meta.url))];

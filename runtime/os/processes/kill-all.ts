@@ -1,5 +1,5 @@
-// Kills everything that any incarnation of a node has started, services included. Used when the peers count the node as
-// fenced.
+// Kills everything that any incarnation (run) of a node has started, services included. Used when the peers count the
+// node as fenced.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { tryOrUndefined } from "../best-effort.ts";
@@ -12,7 +12,7 @@ import { allPids, processFacts, trySignal } from "./proc.ts";
 const MAX_SCANS = 100;
 const SCAN_INTERVAL_MS = 20;
 
-/** Live processes of these nodes, except this one. */
+/** The live processes that carry the mark (marks.ts) of one of these node numbers, except this process. */
 function processesOf(nodes: ReadonlySet<number>): number[] {
   return allPids().filter((pid) => {
     if (pid === process.pid) return false;
@@ -39,6 +39,7 @@ export async function killUntilGone(find: () => readonly number[]): Promise<bool
 export async function killNodeProcesses(stateDirectory: string): Promise<void> {
   const nodes = nodesOf(stateDirectory);
   await killUntilGone(() => {
+    // A process that su has started has lost its mark, and would be missed (lost-marks.ts).
     restoreMarks();
     return [...allGroups().flatMap((group) => tryOrUndefined(() => membersOf(group)) ?? []), ...processesOf(nodes)];
   });

@@ -16,7 +16,9 @@ export interface Listener {
   /** The address that was searched for. */
   readonly address: ListenAddress;
   readonly bound: ListenAddress;
-  /** How `bound` relates to `address`. They differ if one is a wildcard. */
+  /**
+   * How `bound` relates to `address`. `wider`: `bound` is a wildcard that covers `address`. `narrower`: the reverse.
+   */
   readonly overlap: "exact" | "wider" | "narrower";
 }
 

@@ -17,6 +17,7 @@ function inodeOf(group: string): number | undefined {
   return statSync(group, { throwIfNoEntry: false })?.ino;
 }
 
+/** True while the same session still exists. */
 export function isOpen({ group, inode }: LoginSession): boolean {
   return inodeOf(group) === inode;
 }

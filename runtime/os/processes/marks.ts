@@ -206,7 +206,10 @@ export function startMarked<Started>(mark: Mark | undefined, start: () => Starte
   }
 }
 
-/** Marks a process that has lost its mark, or has only that of the node. A nested node keeps its number. */
+/**
+ * Gives a service's mark to a process that has no mark, or only that of the node. Any other mark stays, such as that of
+ * another node which runs below this one.
+ */
 export function restoreMark(pid: number, mark: Mark): void {
   const current = markOf(pid);
   const isLost = current === undefined || current === nodeOf(mark) * SERVICES || current === markOf("self");

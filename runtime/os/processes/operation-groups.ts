@@ -1,5 +1,5 @@
-// Gives each operation that changes a service a token (tokens.ts) and a control group. Its programs share both, so that
-// they can be found after a crash of the node.
+// Gives each operation that changes a service a control group and a token, a unique string that its descendants inherit
+// (tokens.ts). Its programs share both, so that they can be found after a crash of the node (running-programs.ts).
 //
 // A file in the registry of marks.ts, NODE.operation.TOKEN, says that the operation is unfinished. It lies outside the
 // group, because systemd removes empty groups when it restarts the unit.

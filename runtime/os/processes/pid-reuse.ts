@@ -32,6 +32,10 @@ export function mayHaveForked(from: PidCursor, to: PidCursor): boolean {
   return from.forks === 0 || to.forks !== from.forks || to.lastPid !== from.lastPid;
 }
 
+/**
+ * Whether the pid may have been given to a new process between the two cursors. It can be ruled out only if the cursors
+ * are close in time and in forks, and the allocation has not passed the pid.
+ */
 export function mayBeReused(pid: number, from: PidCursor, to: PidCursor): boolean {
   const passed = to.lastPid - from.lastPid;
   const isCalm = passed >= 0 && Math.max(passed, to.forks - from.forks) <= MAX_FORKS;

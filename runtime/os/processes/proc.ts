@@ -63,6 +63,7 @@ export function processFacts(pid: number): ProcessFacts | undefined {
   if (stat === undefined) return undefined;
   // The name in parentheses may contain anything, including parentheses and spaces.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ", 21);
+  // The index is the number of the field in proc_pid_stat(5), minus 3: 6 is flags, 17 num_threads, and 20 vsize.
   const field = (index: number): number => Number(fields[index] ?? "NaN");
   return {
     pid,

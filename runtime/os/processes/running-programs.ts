@@ -51,7 +51,11 @@ export interface InterruptedPrograms {
   readonly haveEnded: boolean;
 }
 
-/** Kills all that unfinished operations have started. */
+/**
+ * Kills all that the unfinished operations of this node's earlier runs have started. The processes are found in three
+ * ways, because each can miss some: by the registered programs, by the holders of an operation's token (tokens.ts), and
+ * by its control group. The registry files stay until all have ended.
+ */
 export async function killInterruptedPrograms(stateDirectory: string): Promise<InterruptedPrograms> {
   const { programs, tokens, files } = readRegistered(stateDirectory);
   const unfinished = allGroups().filter((group) => tokens.map(operationGroupName).includes(basename(group)));

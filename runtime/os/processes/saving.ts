@@ -73,6 +73,7 @@ export async function detectSaving(pids: readonly number[]): Promise<SaveDetecto
     const before = last;
     last = await sampleAll(current);
     return [...last].some(([pid, now]) => {
+      // T and t are suspended, Z and X have exited, and D (below) waits for the disk.
       if (/[TtZX]/.test(now.state)) return false;
       const hasNewFile = [...now.files.keys()].some((path) => !openBefore.has(path));
       return hasNewFile || now.state === "D" || now.writtenBytes === undefined || hasWritten(before.get(pid), now);

@@ -1,5 +1,6 @@
-// Finds the processes of a service that is in no control group. They are recognised by what they inherit: a token
-// (tokens.ts) or a mark (marks.ts). This runs after each stop, and there may be thousands of services and processes. So
+// Finds the processes of a service that is in no control group. They are recognised by what they inherit: a token,
+// which is a unique string in a variable or in the name of an open file (tokens.ts), or a mark, which is a number in a
+// resource limit (marks.ts). This runs after each stop, and there may be thousands of services and processes. So
 // concurrent searches share one scan, and a scan skips what the previous scan has ruled out.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -36,6 +37,7 @@ const oneScanAtATime = concurrencyLimit(1);
 /** The scan that has not started yet. */
 let nextScan: { readonly searches: Search[]; readonly done: Promise<void> } | undefined;
 
+/** Joins the next scan, and resolves with the processes that it finds for this search. */
 async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
   if (nextScan === undefined) {
     const searches: Search[] = [];
@@ -127,6 +129,10 @@ async function scan(searches: readonly Search[]): Promise<void> {
   await Promise.all(examined);
 }
 
+/**
+ * A process belongs to the service if it has the service's mark or token. Only for a process without any token does
+ * `isRelated` decide, so a process of another service is never taken by its session or group.
+ */
 function matches({ tags, sinceTicks, isRelated }: Search, facts: ProcessFacts, { mark, token }: ProcessTags): boolean {
   if (facts.startTicks < sinceTicks) return false;
   if (mark !== undefined && mark === tags.mark) return true;

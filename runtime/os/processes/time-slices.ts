@@ -43,10 +43,12 @@ function cpuClockOf(thread: number): number {
 export function limitTimeSlice(thread: number, sliceMs: number): (() => void) | undefined {
   calls ??= tryOrUndefined(load);
   const event = new Int32Array(SIGEVENT_WORDS);
+  // struct sigevent: an unused value of two words, the signal, the kind of notification, and the thread.
   event.set([0, 0, SIGNAL, SIGEV_THREAD_ID, thread]);
   const timer: [number] = [0];
   if (calls?.create(cpuClockOf(thread), event, timer) !== 0) return undefined;
 
+  // struct itimerspec: the interval and the first expiry, each in seconds and nanoseconds.
   calls.set(timer[0], 0, [0, sliceMs * 1e6, 0, sliceMs * 1e6], null);
   return () => calls?.remove(timer[0]);
 }

@@ -76,7 +76,13 @@ function floodGauge(): (sample: ProcessSample) => boolean {
   };
 }
 
-/** Returns a function that takes a sample each second. */
+/**
+ * Returns a function that takes a sample each second, and gives the flags. Memory comes first, unless the load needs
+ * speed:
+ * - Maglev runs during the warm-up, with a large configuration, and in an overload or a flood.
+ * - The heap favours speed while the process is saturated or flooded.
+ * - The other two compilers run only if both of these hold.
+ */
 export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
   const busy = loadGauge(BUSY);
   const saturated = loadGauge(SATURATED);
@@ -91,13 +97,13 @@ export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
     const isFlooded = flooded(sample);
     const favoursSpeed = (saturated(sample) && wasBusy) || isFlooded;
     // V8 counts calls without regard to time, and keeps what it compiles. Rare paths would fill the heap for days.
-    const compiles = overloaded(sample) || isFlooded || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
-    const usesAllCompilers = compiles && favoursSpeed;
+    const wantsCompilation = overloaded(sample) || isFlooded || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
+    const usesAllCompilers = wantsCompilation && favoursSpeed;
 
     return {
       // A function that gets hot while Maglev is off starts counting again. So only a frequent function is compiled in
       // the one second, as after a deoptimisation.
-      maglev: compiles || Math.floor(sample.uptimeMs / 1_000) % MAGLEV_PERIOD_SECONDS === 0,
+      maglev: wantsCompilation || Math.floor(sample.uptimeMs / 1_000) % MAGLEV_PERIOD_SECONDS === 0,
       // Inlining multiplies the code. TurboFan still inlines.
       "maglev-inlining": false,
       // The baseline and top-tier compilers take 8 MiB.

@@ -27,6 +27,7 @@ function isVacantIn(family: number, port: number): boolean {
   const message = new Uint8Array(REQUEST_BYTES);
   const halves = new Uint16Array(message.buffer);
   const words = new Uint32Array(message.buffer);
+  // The header has the length, the type and the flags. The request asks for the listening TCP sockets of this port.
   words[0] = message.length;
   halves.set([SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST_DUMP], 2);
   message.set([family, IPPROTO_TCP], HEADER_BYTES);

@@ -1,6 +1,7 @@
 // Starts one service or program as a child of this process, at ordinary priority and in a session of its own. A service
-// runs on with its output in a log file, and carries a mark (processes/marks.ts). A program is a command whose output
-// and exit are awaited. The node and its spawner process both use this module.
+// runs on with its output in a log file, and carries a mark, a number by which its descendants are found
+// (processes/marks.ts). A program is a command whose output and exit are awaited. The node and its spawner process
+// (spawner/start-queue.ts) both use this module.
 
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";

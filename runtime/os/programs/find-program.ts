@@ -1,5 +1,6 @@
-// Looks for a program and its working directory. `locateStart` stays on the node's own file systems. The other searches
-// also reach foreign file systems, which may hang (files/mounts.ts).
+// Looks for a program and its working directory. `locateStart` stays on the node's own file systems, those that it
+// cannot run without. The other searches also reach the remaining, "foreign" file systems, which may hang
+// (files/mounts.ts).
 
 import { resolve } from "node:path";
 import { fileCall, firstFile, isForeign, ownFacts, readOwnFile, visibleFacts } from "../files/resource-files.ts";

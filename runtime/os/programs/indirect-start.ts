@@ -23,7 +23,10 @@ function shellFor({ env }: ChildRequest): readonly [string, ...string[]] {
   return needsBash ? [BASH, "--norc", "-p"] : [SHELL];
 }
 
-/** The program keeps the shell's pid, mark and session. */
+/**
+ * Wraps a request in the shell. `group` is the directory of the control group. The program keeps the shell's pid, its
+ * session and its mark (processes/marks.ts).
+ */
 export function indirectStart(request: ChildRequest, group?: string): ChildRequest {
   const steps: (readonly [script: string, argument: string])[] = [];
   if (request.role === "service" && typeof request.output === "string") steps.push([REDIRECT, request.output]);
@@ -37,8 +40,8 @@ export function indirectStart(request: ChildRequest, group?: string): ChildReque
 }
 
 /**
- * Whether the shell may still need the log file under that name. The command line is empty while a program is being
- * loaded.
+ * Whether the process may still be the shell, which has yet to open the log file `output` by that name. The command
+ * line is empty while a program is being loaded.
  */
 export async function isStartingIndirectly(pid: number, output: string): Promise<boolean> {
   const command = await readMemoryFile(pid, "cmdline");

@@ -75,14 +75,21 @@ export function lostError(program: string): AgentError {
 }
 
 interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRepeatable"> {
-  /** The token and control group of a service. A program gets those of its resource's operation. */
+  /**
+   * The token and control group by which a service's processes are found. A program gets those of its resource's
+   * operation (processes/operation-groups.ts).
+   */
   readonly tracking?: Tracking;
 }
 
 /**
- * Starts a process. Those of resources are queued; all others, such as fence agents, start at once. The caller must
- * check the signal afterwards. Rejects with the signal's reason, or with an AgentError whose cause is the system's
- * error.
+ * Starts a process. Those of resources are queued (spawner/start-queue.ts); all others, such as fence agents, start at
+ * once. The start goes through a shell (indirect-start.ts) if the process must enter a control group, open its log
+ * file, or touch a file system that may hang. `program` is the command as the caller names it, and `request.file` may
+ * be a wrapper such as setpriv.
+ *
+ * The caller must check the signal afterwards. Rejects with the signal's reason, or with an AgentError whose cause is
+ * the system's error.
  */
 export async function startChild(program: string, request: ChildRequest, context: StartContext): Promise<Child> {
   const { signal, forResource: resource, isRepeatable } = context;

@@ -1,5 +1,5 @@
 // Runs programs as another user or group, and with resource limits. `prlimit` and `setpriv` each exec what follows, so
-// the program keeps the pid and the mark.
+// the program keeps the pid and the mark by which the node finds it (processes/marks.ts).
 //
 // Source: setpriv(1) and prlimit(1) of util-linux; passwd(5), group(5).
 

@@ -54,6 +54,7 @@ function hasCarrier(device: string): boolean {
   const message = new Uint8Array(HEADER_BYTES + 4 + NAME_BYTES);
   const halves = new Uint16Array(message.buffer);
   const words = new Uint32Array(message.buffer);
+  // The request: a header with length, type and flags, an empty ifinfomsg, and one attribute with the name.
   words[0] = message.length;
   halves.set([RTM_GETLINK, NLM_F_REQUEST], 2);
   halves.set([4 + NAME_BYTES, IFLA_IFNAME], HEADER_BYTES / 2);

@@ -1,4 +1,5 @@
-// The group that a resource of the availability record belongs to.
+// Finds the group that a resource belongs to, for the availability record (record.ts), the cluster's account of
+// outages.
 
 import { memoize } from "../../../kernel/objects.ts";
 import { baseId } from "../../cib/resources.ts";

@@ -1,5 +1,6 @@
-// Marks: the entries of the availability record. Each states one observation and never changes, so two copies of the
-// record merge by union. See docs/internals/replicated-state.md.
+// Marks: the entries of the availability record, from which the outages of services are computed (record.ts). Each mark
+// states one observation and never changes, so two copies of the record merge by union. See
+// docs/internals/replicated-state.md.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,4 +1,6 @@
-// The availability record as it is read: the outages of each service, and the faults that caused them.
+// The availability record as it is read: the outages of each service, and the faults that caused them. Related faults
+// form an incident. The nodes store single observations, called marks (marks.ts), and
+// runtime/advice/history/availability/ computes this form from them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

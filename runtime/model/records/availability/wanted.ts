@@ -1,4 +1,5 @@
-// Whether the configuration asks for a resource to run.
+// Whether the configuration asks for a resource to run. The availability record (record.ts) uses this to tell a planned
+// stop from an outage.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";

@@ -1,5 +1,6 @@
-// Carries the constraints of DRBD's fence-peer handler over to another configuration. Like safety state, they describe
-// the present, so a file, a backup or an undo neither drops one nor brings one back.
+// Carries the constraints of DRBD's fence-peer handler (fences.ts) over to another configuration. They keep a node with
+// outdated data from being promoted. Like safety state (../safety-state.ts), they describe the present, so a file, a
+// backup or an undo must neither drop one nor bring one back.
 
 import { type Element, element, sameElement, withAttributes } from "../../../kernel/cib/element.ts";
 import { idOf } from "../../cib/elements.ts";

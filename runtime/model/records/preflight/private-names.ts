@@ -1,5 +1,6 @@
-// Hides the names of surveyed files from read-only users, if they lie in a directory that is private on any node. A
-// name gets the same alias in the lists of all nodes, so these users' comparisons have the same results.
+// Hides the names of surveyed files (survey.ts) from read-only users, if they lie in a directory that is private on any
+// node: one that not every user may list. A name gets the same alias in the lists of all nodes, so these users can
+// still compare the nodes, with the same results.
 
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { isRecord, memoize } from "../../../kernel/objects.ts";
@@ -9,8 +10,8 @@ import { isSecretName } from "../../values/secret-name.ts";
 import { tryParseJson } from "../../values/text.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../preflight.ts";
 
-const MARK = "privateDirectories";
-const PATH_MEMBERS: readonly string[] = ["path", "realPath", "mountPoint", "mountPoints", MARK];
+const PRIVATE_DIRECTORIES = "privateDirectories";
+const PATH_MEMBERS: readonly string[] = ["path", "realPath", "mountPoint", "mountPoints", PRIVATE_DIRECTORIES];
 const ABOVE_PAIRS = /^(?:status|node_state|transient_attributes|instance_attributes)$/;
 /** Without the punctuation after it. */
 const PATH_IN_TEXT = /\/[^\s"'`,;]*[^\s"'`,;.:)]/g;
@@ -37,7 +38,7 @@ const publishedIn = memoize((pair: Element): Published => {
   const paths: string[] = [];
   const directories: string[] = [];
   const value = mapStrings(tryParseJson(pair.attributes["value"] ?? ""), (text, member) => {
-    if (PATH_MEMBERS.includes(member)) (member === MARK ? directories : paths).push(text);
+    if (PATH_MEMBERS.includes(member)) (member === PRIVATE_DIRECTORIES ? directories : paths).push(text);
     return text;
   });
   return { value, paths, directories };

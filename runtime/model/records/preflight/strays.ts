@@ -1,4 +1,5 @@
-// Stray copies: services that run on a node whose history says that they are stopped.
+// Stray copies: services that run on a node whose history says that they are stopped. A node records those that it
+// finds in its preflight attribute (../preflight.ts).
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -27,6 +28,7 @@ export const strayFindingSchema = closed({
 });
 export type StrayFinding = Static<typeof strayFindingSchema>;
 
+/** Reads a history without its configuration: every role is told apart, and no failure expires. */
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 
 /**

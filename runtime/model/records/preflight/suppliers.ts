@@ -29,7 +29,13 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
   return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 
-/** Whether starting `supplier` might remove a cause of "not ready". */
+/**
+ * Whether starting `supplier` might remove a cause of "not ready". `paths` is where the missing file was sought.
+ * - No dependency removes the cause `local`. Any dependency may remove the cause `service`, or an unnamed cause.
+ * - Otherwise the supplier's trait `supplies` decides, if it has one. A missing address needs a supplier of addresses.
+ *   A missing file needs a supplier that creates files at its path: a mount below its mount point, a device in /dev, or
+ *   a service in a runtime directory.
+ */
 export function couldSupply(supplier: Definition, cause: NotReady["cause"], paths: readonly string[]): boolean {
   if (cause === "local") return false;
   if (cause === undefined || cause === "service") return true;

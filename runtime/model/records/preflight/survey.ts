@@ -136,7 +136,10 @@ export type Survey = Type.Static<typeof surveySchema>;
 
 const LACKS_DETAILS = "The cluster has a node of an earlier release, so less is compared.";
 
-/** The survey as feature level 7 has it. Such a node rejects one with other members. */
+/**
+ * The survey as feature level 7 (an earlier release's protocol) has it. Such a node rejects a survey with other
+ * members.
+ */
 export function withoutDetails(survey: Survey): Survey {
   if (survey.files === undefined) return survey;
 

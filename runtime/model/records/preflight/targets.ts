@@ -199,6 +199,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
   return targets;
 }
 
+/** Reads a history without its configuration: every role is told apart, and no failure expires. */
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 /** If the instances of a unique clone differ, the presence that is later in this list counts. */
 const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];

@@ -1,4 +1,5 @@
-// The messages between a node and its spawner. Both are the same build, so nothing is validated.
+// The messages between a node and its spawner, the helper process that starts its programs (start-queue.ts). Both are
+// the same build, so nothing is validated.
 
 import type { ExitStatus } from "../../../../sdk/mod.ts";
 import type { ChildRequest } from "../child.ts";

@@ -1,5 +1,6 @@
-// A child of the spawner, as the node sees it. Its streams are relayed with backpressure. Signals go to it directly, so
-// they work while the spawner is blocked.
+// A child of the spawner, as the node sees it. The spawner is a helper process that starts programs for a busy node
+// (start-queue.ts). The child's streams are relayed with backpressure. Signals go to the child directly, so they work
+// while the spawner is blocked.
 
 import { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../../sdk/mod.ts";

@@ -1,4 +1,5 @@
-// The node's end of one spawner process: sends it starts, tracks its children, and ends it when it is idle or stuck.
+// The node's end of one spawner, a helper process that starts programs for a busy node (start-queue.ts). This sends it
+// starts, tracks its children, and ends it when it is idle or stuck.
 
 import { errorText } from "../../errors.ts";
 import { type Helper, startHelper } from "../../processes/helpers.ts";
@@ -104,6 +105,7 @@ export class SpawnerProcess implements Spawner {
     this.#helper.process.kill("SIGKILL");
   }
 
+  /** Adds to the count of awaited starts and programs. The spawner keeps the node alive only while that is above 0. */
   #await(change: number): void {
     this.#awaited += change;
     for (const handle of [this.#helper.process, this.#helper.channel]) {

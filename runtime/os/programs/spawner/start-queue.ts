@@ -125,8 +125,8 @@ export class StartQueue {
   }
 
   /**
-   * Undefined if no aborted start of the resource can happen any more. Otherwise resolves when that is so, and their
-   * callers have seen the processes.
+   * The spawner still carries out a start whose caller has given up. This returns undefined if the resource has no such
+   * start. Otherwise it resolves when these starts have settled, and their callers have seen the processes.
    */
   abandonedStarts(resource: string): Promise<unknown> | undefined {
     const own = [...this.#abandoned].filter(([, of]) => of === resource).map(([seen]) => seen);
@@ -141,6 +141,7 @@ export class StartQueue {
     started.then(({ exited }) => exited).then(end, end);
   }
 
+  /** The numbers of programs that were queued in the present period of BURST_MS, and in the period before it. */
   #currentBurst(): { programs: number; programsBefore: number } {
     const nowMs = performance.now();
     const { untilMs, programs } = this.#burst;
@@ -153,7 +154,11 @@ export class StartQueue {
     return this.#burst;
   }
 
-  /** Opens a spawner if the load calls for one. Nothing waits for its start. */
+  /**
+   * The spawner, if it is to make this start. Undefined if the node spawns it itself: for a program that cannot be
+   * repeated, below the threshold, and while no spawner is ready. This opens a spawner if the load calls for one, but
+   * nothing waits for its start.
+   */
   #spawnerFor({ request: { role }, isRepeatable = false }: QueuedStart): Spawner | undefined {
     const options = this.#options;
     if (options === undefined || (role === "program" && !isRepeatable)) return undefined;
