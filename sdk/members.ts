@@ -187,6 +187,7 @@ function isNear(written: string, known: string): boolean {
   while (head < shorter.length && shorter[head] === longer[head]) head += 1;
   while (head + tail < shorter.length && shorter.at(-1 - tail) === longer.at(-1 - tail)) tail += 1;
 
+  // What remains between the common head and the common tail.
   const stretch = longer.slice(head, longer.length - tail);
   const isSwap = [...stretch].reverse().join("") === shorter.slice(head, shorter.length - tail);
   return isSwap || stretch.length <= Math.max(1, longer.length / 3);

@@ -66,7 +66,7 @@ export interface Peer {
 /** Identifies the caller. Undefined if the user has no role or cannot be identified. */
 export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
   const peer = peerCredentials(socket);
-  // The socket's file mode has kept everyone else out.
+  // Without credentials, accept the caller only if the socket's file mode has kept out everyone but the owner.
   if (peer === undefined)
     return isOwnerOnly(access) ? { pool: "operators", owner: 0, caller: OWNER, groupIds: [] } : undefined;
   const { uid, pid, groups: groupIds } = peer;
@@ -77,6 +77,7 @@ export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
     uid === OWNER.uid ? OWNER : cachedUserName(uid).then((name) => ({ role, uid, user: `${name}@${hostname()}` }));
   if (role === "readOnly")
     return { pool: uid === access.booth?.uid ? "booth" : "readers", owner: uid, caller, groupIds };
+  // A process has a mark if a node has started it (os/processes/marks.ts).
   return { pool: markOf(pid) === undefined ? "operators" : "agents", owner: pid, caller, groupIds };
 }
 
@@ -109,7 +110,8 @@ function cachedUserName(uid: number): Promise<string> {
 }
 
 /**
- * Whether this is a `quick` call of crm_ticket. That runs within the node or not at all, so it can touch only tickets.
+ * Whether this is a call of crm_ticket with `quick`, which forbids the node to start a process for it. Such a call runs
+ * within the node or not at all, so it can touch only tickets.
  */
 function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
   if (method !== "cluster-tool") return false;

@@ -17,12 +17,12 @@ import { orThrow, refused } from "../os/errors.ts";
 import { takeTurn } from "./turns.ts";
 
 /**
- * How long a conflicting change is retried. The change that has won may be waiting for a lost member, until the next
- * view.
+ * How long a change is retried that conflicts with another. This is long, because the other change may not commit until
+ * a lost member has been dropped from the view.
  */
 const CONFLICT_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 100;
-/** Few enough to be committed singly, if the batch is refused. */
+/** A batch is small enough that its changes can be committed singly, if it is refused. */
 const MAX_BATCH = 64;
 /** The history and the event of a batch quote this many of its changes. */
 const QUOTED_CHANGES = 3;
@@ -108,6 +108,9 @@ export class AgentChanges {
     }
   }
 
+  /**
+   * `tolerates: "all"`: another writer's change since `base` makes this one stale only if both write the same element.
+   */
   #change(base: Element, edits: readonly CibEdit[], who: string, why: string): Promise<ChangeOutcome> {
     return this.#host.change({ id: randomUUID(), edits, base: versionOf(base), who, why, tolerates: "all" });
   }

@@ -15,7 +15,7 @@ export interface AgentRequestDeps {
     readonly standing: { readonly view: { readonly members: readonly { readonly id: number }[] } } | undefined;
     readonly rpc: Pick<PeerRpc, "call">;
   };
-  /** Undefined for a member. */
+  /** Finds the member that holds the connection of a remote node (its `owner`). Returns undefined for a member. */
   readonly findRemote?: (node: string) => RemoteRoute | undefined;
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }

@@ -9,15 +9,16 @@ import type { PluginHost } from "../plugin-host/contracts.ts";
 
 /** For a few file calls and one short program. */
 const TIMEOUT_MS = 5_000;
-/** A node serves no more recipients. */
+/** No more alerts are checked, because a node serves no more recipients than this. */
 const MAX_ALERTS = 64;
 
 /** The ids count down from here, so that they collide neither with queued deliveries nor with test alerts. */
 let lastCallId = -1_000_000;
 
 /**
- * The results are only warnings: a program may be installed later, or on the other nodes. The status reports those in
- * use.
+ * Checks the programs of the alerts that `configuration` has and the CIB `running` lacks. The results are only
+ * warnings: a program may be installed later, or on the other nodes. The status reports the alerts that are in use
+ * already.
  */
 export async function alertProgramProblems(
   plugins: Pick<PluginHost, "call">,
@@ -31,6 +32,7 @@ export async function alertProgramProblems(
   const problems = new Diagnostics();
   for (const alert of added.slice(0, MAX_ALERTS)) {
     const { id = "", path = "" } = alert.attributes;
+    // This alert names a plugin, not a program.
     if (KINDS.alert.usedBy(alert) !== undefined) continue;
 
     lastCallId -= 1;

@@ -39,7 +39,9 @@ export function exportSettings(deps: BackupDeps): ApiResult<"backup-settings"> {
   }
 }
 
-/** The client verifies the digest. */
+/**
+ * A plugin's bundle, from this node or else from another member. Empty if none has it. The client verifies the digest.
+ */
 export async function exportPlugin(deps: BackupDeps, sha512: string): Promise<ApiResult<"backup-plugin">> {
   const attempt = async () => {
     const bytes = localBundle(deps, sha512) ?? (await deps.host.fetchBundle(sha512));

@@ -65,8 +65,9 @@ export function watchForBooth(
 }
 
 /**
- * Marks a call by booth as that of an agent, even if no agent has started booth. Only then does its change run within
- * the node. From a separate process, its read-only user could not make it.
+ * Marks a call by booth as that of an agent, by giving it a `resource`. Only then does its change run within the node.
+ * From a separate process, its read-only user could not make it. booth is the only caller without the role `change`
+ * that gets this far (access.ts).
  */
 export function withBoothAsAgent(call: ApiParams<"cluster-tool">, { role }: Caller): ApiParams<"cluster-tool"> {
   return role === "change" ? call : { resource: Buffer.from("booth").toString("hex"), ...call };

@@ -37,7 +37,8 @@ export class ChangeCheck {
 
     const { host } = this.#deps;
     const { adminEpoch, epoch } = versionOf(host.cib);
-    // The coordinator refuses it as stale, so the client rebuilds it and retries.
+    // The change was made for an older configuration. It needs no check, because the coordinator will refuse it as
+    // stale.
     if (tolerates === undefined && base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
 
     const problems = await this.#blockingProblems(host.cib, edits);
@@ -56,6 +57,11 @@ export class ChangeCheck {
     return undefined;
   }
 
+  /**
+   * The problems that the edits introduce, and that `isBlocking` counts as a reason to refuse them. The check is
+   * skipped if no fingerprint has changed: a fingerprint covers all that decides whether the agent of a resource or
+   * alert can run.
+   */
   async #blockingProblems(cib: Element, edits: readonly CibEdit[]): Promise<Diagnostic[]> {
     const edited = applyEdits(cib, edits);
     const before = childNamed(cib, "configuration");

@@ -1,9 +1,12 @@
 // Narrows responses to what the client's release can parse.
 //
-// A client states its feature level, the number for what its release can do, in its requests. A client that states none
-// has level 1 or 4, and the requests of those two look the same. Other programs get level 4 responses, so that none
-// loses a member that it reads. The `systole` command of level 1 would reject those, so a `systole` command gets level
-// 1 responses until it uses a newer method. The command of level 4 does so before it needs a newer member.
+// A client states its feature level, the number for what its release can do, in its requests. Such a client ignores
+// unknown members. A client that states none has level 1 or 4 (released.ts), and the requests of those two look the
+// same. So its level is guessed:
+// - A client that uses a method which level 1 lacks has level 4 from then on.
+// - Until then, the `systole` command gets responses of level 1, because that of level 1 would reject any others. The
+//   command of level 4 uses a newer method before it needs a newer member.
+// - Any other program gets responses of level 4, so that none loses a member that it reads.
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";

@@ -6,7 +6,10 @@
 
 /** A client that makes no progress on a request or a response for this long is disconnected. */
 const STALL_MS = 30_000;
-/** Far longer than a burst of calls lasts. After that, the slots are held by clients that stay. */
+/**
+ * A client waits this long for a slot, which is far longer than a burst of calls lasts. If none is free by then, the
+ * slots are held by long-lived clients.
+ */
 export const MAX_WAIT_MS = 60_000;
 /** Above this total of incomplete requests, only the longest one is read on. */
 export const UNFINISHED_LIMIT_BYTES = 64 * 1024 * 1024;
@@ -24,6 +27,7 @@ export interface SlotHolder {
   /** A user or a process. */
   readonly owner: number;
   readonly receivedBytes: number;
+  /** The received bytes of a request that is still incomplete. */
   readonly unfinishedBytes: number;
   /** Unread response bytes; 0 while they are few. */
   readonly unreadBytes: number;

@@ -52,7 +52,12 @@ const fromHex = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex")
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
 const turnOf = (isAgent: boolean): Promise<void> => takeTurn(isAgent ? "agents" : "operators");
 
-/** @throws SystoleError `needs-process` */
+/**
+ * Runs a call within the node if its `placement` allows that (pacemaker-tools/tool.ts). Otherwise a `quick` call is
+ * declined, and its client starts the process itself (tool-client/). For any other call, the node starts the process.
+ * Texts travel in hexadecimal, so that a client needs no JSON library.
+ * @throws SystoleError `needs-process`
+ */
 export async function runClusterTool(
   params: ApiParams<"cluster-tool">,
   caller: Caller,
@@ -69,7 +74,7 @@ export async function runClusterTool(
   const call = tool(name, args);
   if (!runsInNode(call.placement, isAgent, deps.host.cib)) {
     if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
-    return processes(() => runInProcess([name, ...args], resource, deps.config.socket));
+    return processes(() => runInChildProcess([name, ...args], resource, deps.config.socket));
   }
 
   const agent = isAgent ? agentAuthor(resource ?? name, deps.config.self.name) : undefined;
@@ -100,6 +105,7 @@ function runsInNode(placement: Placement, isAgent: boolean, cib: Element): boole
   return placement === "node" || (placement === "node-for-agents" && isAgent);
 }
 
+/** Whether the tree has at most `limit` elements. It stops counting at the limit. */
 export function hasAtMost(root: Element, limit: number): boolean {
   const found = [root];
   for (const { children } of found) {
@@ -164,7 +170,7 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
 }
 
 /** Runs the tool as a child of the node, for callers that cannot start the program themselves. */
-async function runInProcess(
+async function runInChildProcess(
   args: readonly string[],
   resource: string | undefined,
   socket: string,

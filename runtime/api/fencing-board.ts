@@ -12,7 +12,10 @@ import type { FencingBoard } from "../protocol/control/fencing-board.ts";
 import type { PowerReading } from "../protocol/peer/power-status.ts";
 import { fenceTargets } from "../services/fence-coverage.ts";
 
-/** Grouped by node, device and reader. `nodes` lists all configured members; the remote nodes are in `cib`. */
+/**
+ * Groups the readings by target node, device and reading member. `nodes` lists all configured members; the remote nodes
+ * are in `cib`. `views` has each member's readings, and the identity of its own machine (`self`).
+ */
 export function fencingBoard(
   nodes: readonly { readonly id: NodeId; readonly name: string }[],
   views: readonly PowerView[],

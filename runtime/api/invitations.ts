@@ -93,7 +93,8 @@ export class Invitations {
     };
     const token = await joinServer.open(offer);
     const timer = setTimeout(() => this.close(), forMs).unref();
-    // This only closes the port. The coordinator refuses a revoked token even if this node has not seen the revocation.
+    // Close the port when the CIB no longer names this invitation. Security does not rest on this: the coordinator
+    // refuses a revoked token even if this node has not seen the revocation.
     let wasCurrent = false;
     const changed = (): void => {
       const isCurrent = keyStateOf(host.cib).invitation === id;
@@ -111,6 +112,10 @@ export class Invitations {
     return { token, untilEpochMs: epochMs() + forMs };
   }
 
+  /**
+   * Adds the calling machine as a new node, or in place of the replaced one, and returns the key and its configuration
+   * file. In a cluster with one link, its address defaults to `from`, from which it has called.
+   */
   async #admit({ node, links }: JoinRequest, from: string, invitation: Invitation): Promise<JoinResponse> {
     const { config } = this.#deps;
     const wanted = config.self.links.length;
@@ -141,6 +146,7 @@ export class Invitations {
     await waitUntilWritten(this.#deps, id);
   }
 
+  /** A number that grows with each replacement of the node's machine. Undefined if it was never replaced. */
   #generationOf(name: string): number | undefined {
     const roster = rosterOf(this.#deps.host.cib);
     return roster && replacementOf(roster, existingNode(this.#deps, name).id)?.generation;

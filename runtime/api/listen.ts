@@ -36,6 +36,7 @@ export async function listenForGroups(
   groups: readonly Group[],
   at: { readonly server: Server; readonly path: string; readonly warn: (text: string) => void },
 ): Promise<(groups: readonly Group[]) => void> {
+  // Keeps plugins from connecting to it, whatever their permissions.
   reserveSocket(at.path);
   await removeStaleSocket(at.path);
 
@@ -73,7 +74,10 @@ function share(path: string, [first, ...others]: readonly Group[], warn: (text: 
   );
 }
 
-/** Reaching the socket requires traversing its directory. The directory still cannot be listed. */
+/**
+ * Lets all users traverse the socket's directory, but not list it. Only the default directory, and one that the node
+ * has just created (`isOwn`), are changed. Any other gets a warning.
+ */
 function allowTraversal(directory: string, isOwn: boolean, warn: (text: string) => void): void {
   const mode = statSync(directory).mode & 0o7777;
   if ((mode & TRAVERSE) === TRAVERSE) return;

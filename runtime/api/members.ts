@@ -1,5 +1,8 @@
 // Adds and removes nodes, changes their addresses and the key, and waits for the result. The roster service
 // (services/roster/) decides and completes each change, even if this node or the caller goes away.
+//
+// The roster is the replicated list of nodes, which each member copies into its configuration file.
+// docs/internals/roster.md describes the steps of each change.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -45,10 +48,10 @@ export interface MembersDeps {
   readonly config: NodeConfig;
 }
 
-/** For each stage of a change: its commit, and the members' files. */
+/** The timeout of each stage of a change, such as its commit, or the writing of the members' files. */
 export const STAGE_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 20;
-/** For the first heartbeats by way of a new address, in addition to the detection timeout. */
+/** How long the first heartbeats by way of a new address may take, in addition to the detection timeout. */
 const VERIFY_TIMEOUT_MS = 4_000;
 
 /** Refusals that do not concern the command itself, so it may be retried. */
@@ -58,7 +61,10 @@ export function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
-/** Fails at once if this node has no quorum, because waiting cannot help then. */
+/**
+ * Fails at once if this node's view cannot commit changes (is not `primary`), because waiting cannot help then. A view
+ * that is still forming passes.
+ */
 function refuseWithoutQuorum(deps: MembersDeps): void {
   const { standing } = deps.host;
   if (standing?.established !== true) return;
@@ -66,7 +72,11 @@ function refuseWithoutQuorum(deps: MembersDeps): void {
     throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
 }
 
-/** Resolves when the command is committed, with the coordinator's text. */
+/**
+ * Resolves when the command is committed, with the coordinator's text. Retries after a transient refusal. If the
+ * coordinator has changed during an attempt, that attempt may have committed, so a later failure is reported as an
+ * unknown outcome.
+ */
 export async function commit(deps: MembersDeps, who: string, command: RosterCommand): Promise<string | undefined> {
   refuseWithoutQuorum(deps);
   const untilMs = nowMs() + STAGE_TIMEOUT_MS;
@@ -125,8 +135,8 @@ export async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promi
 }
 
 /**
- * Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better
- * reason.
+ * Refuses a list of nodes that a member could not write to its file. A list above MAX_NODES passes here, because the
+ * coordinator refuses it with a better reason.
  */
 async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
   refuseWithoutQuorum(deps);
@@ -219,8 +229,10 @@ export async function removeMember(
 }
 
 /**
- * Changes the addresses of online nodes, or withdraws the change if they do not work. Those of offline nodes stay
- * pending.
+ * Changes the addresses of nodes. The new address of an online node must be verified by heartbeats in time, or its
+ * change is withdrawn. The change of an offline node stays pending. So does a change that would strand an absent node,
+ * which would then know the address of no member. The result lists the `pending` nodes, and the absent ones that they
+ * await.
  */
 export async function changeAddresses(
   deps: MembersDeps,

@@ -1,4 +1,6 @@
-// Handlers of the control API.
+// The handlers of the control API. protocol/control/schema.ts describes each method. A caller with the role `change` is
+// an administrator; any other is read-only, and gets redacted responses. Handlers that few nodes need are imported at
+// their first use.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { stepsOfReport } from "../advice/status/status-of-report.ts";
@@ -323,6 +325,10 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
   }
 }
 
+/**
+ * Collects each member's health check. `asksScripts`: also runs the monitors of script agents, to find stray copies. An
+ * option is sent only to a member whose feature level has it. The problems of the quorum rules count as this node's.
+ */
 async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
   const ofQuorum = quorumProblems(deps).map(
@@ -350,7 +356,10 @@ async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<Ap
   }));
 }
 
-/** Runs the trial on all members concurrently. An absent node runs its own when it joins. */
+/**
+ * Runs the trial of a new plugin version on all members and remote nodes concurrently: each runs it beside the current
+ * version, and compares their results. An absent node runs its own trial when it joins.
+ */
 async function trialOnAllMembers(
   { host, plugins, config }: NodeApiDeps,
   trial: ApiParams<"plugin-prove">,

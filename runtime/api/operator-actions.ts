@@ -15,15 +15,17 @@ import type { ApiHandlers } from "./server.ts";
 export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck) {
   return {
     "cib-change": async ({ change, force }, { user, isLegacy }) => {
-      const admit = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
-      admit();
+      const refuseIfStopping = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
+      refuseIfStopping();
+      // `force` skips the check. An old client (`isLegacy`) cannot send `force`, so its changes are not checked either.
       const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
 
       // The check may have taken seconds.
-      admit();
+      refuseIfStopping();
       const who = recordedWho(change.who, user);
       const outcome = await host.change({ ...change, who });
+      // A confirmation is an edit without effect, which a command sends when it has found nothing to change.
       if (outcome.outcome === "done" && !isConfirmation(change.edits))
         host.emit(operatorEvent(`${who} has changed the configuration: ${change.why}`));
       return outcome;

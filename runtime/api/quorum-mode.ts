@@ -1,5 +1,5 @@
 // Changes the quorum mode, and waits until it is in effect. The roster service decides and completes the change, even
-// if this node or the caller goes away.
+// if this node or the caller goes away. See "A change of the mode" in docs/internals/roster.md.
 
 import { given } from "../kernel/objects.ts";
 import { modeOf } from "../kernel/quorum/effective.ts";
@@ -29,6 +29,9 @@ interface ModeDeps extends MembersDeps {
 /** Each poll is a request to the arbiter. */
 const ARBITER_POLL_MS = 200;
 
+/**
+ * Checks the change on every member, and stops there if the request is only a `plan`. Resolves with the absent nodes.
+ */
 export async function changeMode(deps: ModeDeps, request: ApiParams<"quorum-mode">): Promise<ApiResult<"quorum-mode">> {
   const { host, config } = deps;
   const { who, mode, force, plan } = request;
@@ -72,8 +75,9 @@ async function awaitArbiter(deps: ModeDeps, who: string, previous: ReturnType<ty
 }
 
 /**
- * Whether the configured arbiter has the vote. After a change of the arbiter, the vote may still be with the register
- * of the previous server.
+ * Whether the configured arbiter has the vote. The CIB names the register that has it (`quorum.arbiter`), and each
+ * register holds its own id. The two are compared, because after a change of the arbiter the vote may still be with the
+ * register of the previous server.
  */
 async function isArbiterReady({ host, config, plugins }: ModeDeps): Promise<boolean> {
   const quorum = quorumUnder(host.cib, config.quorum);

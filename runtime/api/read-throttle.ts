@@ -5,7 +5,10 @@ import { concurrencyLimit } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
 import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
 
-/** The limit is per method, so that requests that wait for a device or a peer do not hold up `status`. */
+/**
+ * How many requests of one method run at a time. The limit is per method, so that requests that wait for a device or a
+ * peer do not hold up `status`.
+ */
 const RUNNING_PER_METHOD = 2;
 /** Requests below this size are bounded well enough by their number. */
 const SMALL_REQUEST_BYTES = 4 * 1024;

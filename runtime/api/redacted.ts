@@ -2,7 +2,10 @@
 
 import type { NodeReportFile } from "../protocol/peer/node-report.ts";
 
-/** In files other than the log, redacts only the exit reasons: a password that equals a name must not damage them. */
+/**
+ * Redacts all of the log. In other files it redacts only the exit reasons, or a password that equals the name of a node
+ * or resource would garble that name everywhere.
+ */
 export function redactedFile({ name, text }: NodeReportFile, redact: (text: string) => string): NodeReportFile {
   return { name, text: name === "log.txt" ? redact(text) : text.replace(/(?<= exit-reason=")[^"]*/g, redact) };
 }

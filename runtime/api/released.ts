@@ -1,6 +1,9 @@
 // The shapes of the control API's responses at feature levels 1 and 4. Clients of those releases reject anything else,
 // so the server narrows its responses to these shapes (client-level.ts). This records what was released: never add a
 // member. Later clients ignore unknown members and need no record.
+//
+// `closed("a b", { c })` is an object with only the members a, b and c, of which c has a shape of its own. An `open`
+// object may have more members. An array has the shape of its items.
 
 import { closed, either, oneOf, open, type Shape } from "../protocol/control/shape.ts";
 

@@ -1,5 +1,9 @@
 // Control API server: accepts clients, validates each line, dispatches requests and sends pushes.
 // A faulty, slow or hostile client can lose its connection, but costs the node only bounded memory.
+//
+// Each client belongs to a pool, such as the agents (access.ts), and is served once it has one of that pool's slots
+// (client-slots.ts). The requests of a caller with the role `change` take turns on the event loop (turns.ts). Those of
+// read-only callers are throttled (read-throttle.ts). docs/internals/control-api.md, "Errors and load", says why.
 
 import { rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
@@ -74,7 +78,7 @@ export interface ApiServerOptions {
 }
 
 export interface ApiServer {
-  /** Lets this user read, and change tickets, from its next connection on. */
+  /** Lets this user of the ticket manager booth read, and change tickets, from its next connection on. */
   admitBooth(user: User): void;
   /** Closes all connections and removes the socket. Idempotent. */
   close(): Promise<void>;
@@ -117,7 +121,7 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
     if (!slots.hasRoomFor(peer.owner)) return turnAway(socket, "too-many-clients", NO_ROOM);
 
     const client = new Client(socket, { ...options, access }, pools[peer.pool], peer);
-    // Also to a client that has to wait: without a greeting, it would take the node for hung.
+    // Greet even a client that has to wait for a slot: without a greeting, it would take the node for hung.
     client.sendHello();
     slots.add(client);
   });
@@ -172,9 +176,12 @@ class Client implements EventListener, SlotHolder {
   readonly #sending = concurrencyLimit(1);
   #onDrain: () => void = () => {};
   #inFlight = 0;
+  /** The pushes that were dropped because the client did not read. It is told their number when it has caught up. */
   #dropped = 0;
   #ended = false;
+  /** The client has a slot. */
   #isAdmitted = false;
+  /** The reading of its long request is suspended, to bound the pool's memory. */
   #isHeld = false;
   /** The client has closed its end. */
   #isClosing = false;
@@ -262,7 +269,7 @@ class Client implements EventListener, SlotHolder {
       return;
     }
     this.#isClosing = true;
-    // Unsent responses are watched by the stall check.
+    // End gracefully, so that unsent responses still go out. client-slots.ts evicts a client that never reads them.
     setTimeout(() => this.#socket.end(), CLOSING_GRACE_MS).unref();
     this.#closeIfDone();
   }

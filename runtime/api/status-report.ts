@@ -1,4 +1,5 @@
-// Builds this node's raw status, without redaction.
+// Builds this node's raw status, without redaction. `standing` is the node's membership view and quorum. It is
+// `primary` if the view may commit changes and start resources.
 
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -36,7 +37,8 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
   const atMs = nowMs();
   const runMs = runClock.nowMs();
   const silences = report.peers.map((peer) => peer.longestSilenceMs);
-  // A backend with its own membership has its own timeouts.
+  // A backend with its own membership, such as corosync, has its own timeouts. `takesPeers` is false for such a
+  // backend.
   const advice = deps.network.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
   const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
   const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
@@ -106,11 +108,11 @@ function withoutProgress({ isChecking: _isChecking, checkedMs: _checkedMs, ...st
  * key change. The usual advice, to continue without that peer, would be wrong then.
  */
 function withDroppedPeers(quorumState: QuorumState, peers: readonly PeerReport[]): QuorumState {
-  const running = peers.filter(
+  const peersWithOtherKey = peers.filter(
     ({ received, dropped, lastDrop }) => received === 0 && "wrong-key" in dropped && lastDrop,
   );
-  if (quorumState.primary || running.length === 0) return quorumState;
-  const what = `${running.map(({ name }) => name).join(", ")} ${running.length === 1 ? "runs" : "run"} with another cluster key`;
+  if (quorumState.primary || peersWithOtherKey.length === 0) return quorumState;
+  const what = `${peersWithOtherKey.map(({ name }) => name).join(", ")} ${peersWithOtherKey.length === 1 ? "runs" : "run"} with another cluster key`;
   const how = `If "systole member list" there does not show this node, it was removed from the cluster: stop it`;
   return { ...quorumState, reason: `No quorum, so nothing is started here: ${what}. ${how}.` };
 }

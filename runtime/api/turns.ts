@@ -11,6 +11,7 @@ const waiting = new Map<Pool, (() => void)[]>();
 /** The end of this turn's time slice. Undefined until the first step of a turn. */
 let sliceEndsMs: number | undefined;
 let isReleasing = false;
+/** A connection has been accepted since the last slice began. */
 let hasAccepted = false;
 let skippedSlices = 0;
 
@@ -47,7 +48,7 @@ async function release(): Promise<void> {
     waiting.delete(pool);
     if (queue.length > 0) waiting.set(pool, queue);
 
-    // A tick runs when no promise continuation is left, so the released step is over by then.
+    // Wait until the released caller has done its step: `nextTick` fires once no promise continuation is left.
     await Promise.resolve();
     await new Promise((resolve) => process.nextTick(resolve));
   }

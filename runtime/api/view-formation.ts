@@ -1,5 +1,6 @@
-// Delays answers about quorum while a new view forms. Until it is established, `quorate` is false only because it is
-// unknown, and a caller such as DRBD's fence-peer handler would take that for a loss of quorum.
+// Delays answers about quorum while a new membership view forms. Until the view is established (its members have
+// exchanged their state), `quorate` is false only because it is unknown, and a caller such as DRBD's fence-peer handler
+// would take that for a loss of quorum.
 
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
@@ -9,6 +10,7 @@ import type { EventLog } from "../node/events/event-log.ts";
 export const FORMATION_GRACE_MS = 2_000;
 
 export interface FormingNode {
+  /** This node's current view and quorum. */
   readonly standing: Pick<QuorumState, "established"> | undefined;
   readonly events: Pick<EventLog, "listen">;
 }

@@ -15,6 +15,7 @@ import type { AnyDaemonSpec, DaemonCommand, DaemonContext } from "./spec.ts";
 const RESPAWN_MS = 1_500;
 /** Stopping takes several rounds, because a copy may fork meanwhile. A copy that outlasts them all has a supervisor. */
 const MAX_STOP_ROUNDS = 3;
+/** What to do about a proven copy. */
 const REMEDY = "Stop it, and disable its systemd unit if it has one.";
 const LIKENESSES = {
   command: "runs the same command",
@@ -107,6 +108,7 @@ function remedyFor(obstacle: DaemonCopy): string {
   return `The cluster does not stop it, because ${DOUBTS[obstacle.doubt ?? "other"]}`;
 }
 
+/** The result of a check for obstacles to a start: ready if there is none. */
 function vacancyBeside(obstacle: DaemonCopy | undefined): PreflightResult {
   return obstacle === undefined
     ? "ready"

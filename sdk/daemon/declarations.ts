@@ -139,6 +139,7 @@ export function fill(ctx: DaemonContext, templates: Templates, format: (value: u
   return listOf(templates).flatMap((template) =>
     template
       .split(PLACEHOLDER)
+      // The split yields literal text at even indexes, and the names of placeholders at odd ones.
       .map((piece, index) => (index % 2 === 0 ? [piece] : valuesOf(piece)))
       .reduce((texts, endings) => texts.flatMap((text) => endings.map((ending) => text + ending))),
   );

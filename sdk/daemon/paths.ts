@@ -29,6 +29,7 @@ export async function daemonPaths(spec: AnyDaemonSpec, ctx: DaemonContext): Prom
     [spec.promotion === undefined ? "data" : "replicated"]: fill(ctx, spec.data),
   };
 
+  // A relative path with a slash, such as `bin/server`, starts from the working directory.
   const programs = [program.indexOf("/") > 0 ? `${directory}/${program}` : program];
   return { programs, optional, ...(user !== undefined && { user }), ...declared };
 }

@@ -43,6 +43,7 @@ export function serviceChecks(
 } {
   const addresses = address.map(parseAddress);
   const check = typeof health === "string" ? urlCheck(ctx, health) : health && exchangeCheck(ctx, addresses, health);
+  // An empty program makes `findCopies` list only the processes on the addresses.
   const listeners = async (): Promise<readonly DaemonCopy[]> =>
     addresses.length === 0 ? [] : await findCopies(ctx, "", [], addresses);
 

@@ -1,5 +1,7 @@
 // The default operations ("standard verbs") of an agent that `defineDaemon` builds, and the wrappers that call either
 // them or the author's overrides.
+//
+// A copy is a process of the service that the cluster did not start (copies.ts).
 
 import { isAgentError } from "../errors.ts";
 import { backoff, pollUntil } from "../poll.ts";
@@ -41,8 +43,9 @@ async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: bo
   const check = healthCheckOf(spec, ctx);
   if (check === undefined) return "running";
 
-  // A health function reports the role itself, so its answer "running" means unpromoted. Otherwise the stored role
-  // holds.
+  // A slow or busy daemon is reported with its stored role (role.ts). The exception is a health function that has
+  // answered "running", if the author has no `monitor`: that function tells the role itself, so the daemon is
+  // unpromoted.
   const tellsRole = typeof spec.health === "function" && spec.monitor === undefined;
   return await assess(
     check.subject,
@@ -125,7 +128,8 @@ export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting:
 
 /**
  * Looks for a copy on a node where the resource is stopped. Asks the author's own monitor if there is one, because it
- * may recognise a copy that the declarations do not identify.
+ * may recognise a copy that the declarations do not identify. A failure of that monitor proves no copy, so the search
+ * by the declarations decides then.
  */
 export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
   if (spec.monitor === undefined) return await describeProvenCopy(spec, ctx);

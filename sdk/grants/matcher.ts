@@ -259,7 +259,11 @@ function systemCallMatches(line: string, { use, source, path }: PathRequest, val
   );
 }
 
-/** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
+/**
+ * The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. The pattern
+ * `/srv/a/conf` grants that path `itself`, and the `content` of `/srv/a`, such as a listing. Only a pattern with `/**`
+ * (`everything`) grants a whole `tree`.
+ */
 function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
   // A pattern that begins with a word, as in `status /srv/**`, is for system calls only.
   if (/^\w+ /.test(pattern)) return [];

@@ -52,7 +52,11 @@ function bindGroup(group: Record<string, unknown>, binding: Binding, depth: numb
   return bound;
 }
 
-/** Invokes a plugin function within a new Call, which ends when the function has settled or its signal fires. */
+/**
+ * Invokes a plugin function within a new Call. The first of these settles the result: the function settles, and its
+ * pending writes are done; a standard API fails the call; or the signal fires after a standard API was used. The call
+ * ends then, except after a transport's successful `open`, whose call lasts until its signal fires.
+ */
 function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly unknown[], binding: Binding): unknown {
   const context = args.findLast(isContext);
   if (context === undefined) return invoke(args);

@@ -1,5 +1,7 @@
 // The globals that the bundler substitutes in a plugin. The real global object is not changed: a transport or an
 // exported agent shares it with the host.
+//
+// Part of the APIs that a plugin gets in place of those of Node.js. call.ts defines call and host.
 
 import { type Call, findCall } from "./call.ts";
 import { fetch } from "./fetch.ts";
@@ -19,7 +21,9 @@ const substitutes: Record<PropertyKey, unknown> = {
   queueMicrotask,
 };
 
-/** undici keeps its default connection pool under such a symbol. */
+/**
+ * The HTTP library undici keeps its default connection pool, which it calls a dispatcher, under such a global symbol.
+ */
 function isDispatcherKey(key: PropertyKey): boolean {
   return typeof key === "symbol" && key.description?.startsWith("undici.globalDispatcher") === true;
 }

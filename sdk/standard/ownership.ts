@@ -1,6 +1,8 @@
 // Ensures that a socket, request or program serves only the plugin call that opened it, its owner. The object emits
 // nothing once its owner has ended, so another call that used it would wait until its deadline. That other call fails
 // at once instead.
+//
+// A strict plugin is one with `strict: true` (options.ts).
 
 import { type Call, findCall } from "./call.ts";
 import { sharedClientError } from "./errors.ts";

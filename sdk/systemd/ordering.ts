@@ -92,7 +92,8 @@ export async function planUnitDropIn(
   unit: string,
 ): Promise<{ readonly text: string; readonly warning?: string }> {
   const beforeNode = (await neighbours(systemctl, NODE_UNITS, "After")).flat();
-  // Searches from the unit: systemd does not know the orderings of a unit that is not loaded yet.
+  // A chain shows that the unit is ordered after the node, so `Before=` would close a cycle. The search begins at the
+  // unit, because systemd does not know the orderings of a unit that is not loaded yet.
   const chain = await findChain(systemctl, { from: unit, direction: "After", to: NODE_UNITS, skip: beforeNode });
   const isService = unit.endsWith(".service");
   const lines = [

@@ -53,6 +53,8 @@ export async function mainLives(access: SystemdAccess, unit: ShownUnit): Promise
  */
 export async function startTicksOf(access: SystemdAccess, pid: string): Promise<string | undefined> {
   const stat = Number(pid) > 0 ? await access.readText(`/proc/${pid}/stat`) : undefined;
+  // The fields after the program's name, which may contain spaces. Index 0 is the state (Z, X: dead), and 19 the start
+  // time.
   const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ") ?? [];
   return /^[ZXx]/.test(fields[0] ?? "") ? undefined : fields[19];
 }

@@ -1,4 +1,5 @@
 // Starts or reloads a unit: queues a job, and reads the state of the unit and its parts until their jobs have ended.
+// The parts are the units that start and stop with it. Together they are the members of its family (family.ts).
 
 import { AgentError } from "../errors.ts";
 import { type Family, hasJob, isExpected, membersOf, phaseOf } from "./family.ts";
@@ -39,6 +40,7 @@ async function runJob({ manager }: UnitDeps, verb: "start" | "reload", family: F
   }
 }
 
+/** Rejects unless the main unit, and each part that has to be active after a start, is up. */
 export async function startFamily(deps: UnitDeps, family: Family): Promise<void> {
   const units = await runJob(deps, "start", family);
   const missing = units.filter((unit, index) => phaseOf(unit) !== "up" && (index === 0 || isExpected(unit, true)));

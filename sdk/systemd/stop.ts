@@ -1,5 +1,8 @@
 // Stops a systemd unit with its parts (family.ts), and the sockets, timers and paths that would start them again. The
 // stop polls until it has read that all have stopped, and kills what is left shortly before its deadline.
+//
+// Two limits apply. After half of the timeout, the main unit no longer waits for other units to stop first. After 80%,
+// the stop is late, and kills, unless the caller has set `neverKills`, as the resource class `systemd` does.
 
 import { AgentError } from "../errors.ts";
 import type { SystemdAccess, UnitCall } from "./access.ts";
@@ -138,6 +141,7 @@ export class UnitStop {
     // deadlock.
     const output = async (args: readonly string[]) => (await access.systemctl(args)).stdout;
     const options = new Set<string>();
+    // The options stand between `stop` and the unit's name.
     for (const name of units.filter(hasJob).map(idOf))
       for (const option of (await unitStopArguments(output, name)).slice(1, -1)) options.add(option);
 

@@ -321,6 +321,9 @@ export class SystemdUnit {
   /**
    * The monitor's result if the unit or an expected part is down or has failed. Undefined if all run, or are being
    * restarted.
+   * - A member has failed, or a part is down while the main unit is not: failed.
+   * - The main unit is down, and nothing of the family is left: stopped.
+   * - The main unit is down, but a part or a process is left: failed, because "stopped" would allow a start elsewhere.
    */
   async #outageOf(deps: UnitDeps, family: Family): Promise<UnitFailure | "stopped" | undefined> {
     const expected = expectedOf(family);
@@ -390,7 +393,10 @@ export class SystemdUnit {
     this.#memory().main = startTicks === undefined ? undefined : { pid, startTicks, dropIn };
   }
 
-  /** Gives active units the drop-ins that they lack. False if a later monitor has to do that. */
+  /**
+   * Gives active units the drop-ins that they lack. False if a later monitor has to do that: the resource is unmanaged,
+   * or an error occurred. If the node may not write drop-ins, it tries only once for each run of the units.
+   */
   async #adopt(family: Family, dropIns: readonly DropIn[], placement: Placement | undefined): Promise<boolean> {
     if (placement?.isUnmanaged) return false;
 

@@ -1,4 +1,6 @@
 // Conformance kit for arbiters. Its main rule: of several writers with the same tag, exactly one succeeds.
+//
+// conformance/harness.ts defines the kit's terms, such as `enter`, trial, evidence and edition.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

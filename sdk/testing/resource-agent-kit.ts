@@ -1,4 +1,6 @@
 // Conformance kit for resource agents: `testResourceAgent(agent, { ... })`.
+//
+// conformance/harness.ts defines the kit's terms, such as `enter` and edition.
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification, UnknownState } from "../resource-agent.ts";

@@ -92,6 +92,7 @@ const CHECKS: Readonly<Record<string, TransportCheck>> = {
   "drops-strangers": async ({ network, corosync, nodes, arrivals, settle }) => {
     const to = nodes[0]?.addresses[0] ?? "";
     const { address, port } = splitAddress(to);
+    // Strangers: another address, another port, and corosync processes that are not in the group.
     network.forge(pattern(10), `${address}9:${port}`, to);
     network.forge(pattern(10), `${address}:${port + 1}`, to);
     for (const node of [1, nodes.length + 1]) corosync.forge(pattern(10), { node, pid: 1 });

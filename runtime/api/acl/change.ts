@@ -12,6 +12,11 @@ import { denial, type Limited } from "./limited.ts";
 /** The refusals whose reasons quote nothing of the CIB, so that any user may see them. */
 const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);
 
+/**
+ * Judges the edits against the user's ACLs, and passes them on if they are allowed. `tolerates` is dropped, because it
+ * would let the coordinator apply them to a later configuration than the one that was judged. A user who sees only a
+ * part of the CIB cannot ask the agents for their vetoes, so that is done here.
+ */
 export async function limitedChange(
   limited: Limited,
   { change: { tolerates: _tolerates, ...change }, ...options }: ApiParams<"cib-change">,
@@ -29,6 +34,8 @@ export async function limitedChange(
     return await call("cib-change", { ...options, change: { ...change, edits: [] } });
   }
 
+  // A user who may not read secrets has edited the redacted configuration, so the edits are judged against that. If it
+  // has changed meanwhile, the base is outdated as above.
   const redacted = privileges.readsSecrets ? undefined : await call("cib-query", { section: "configuration" });
   if (redacted !== undefined && !isSameConfiguration(redacted.version, current))
     return await call("cib-change", { ...options, change: { ...change, base, edits: [] } });

@@ -22,7 +22,7 @@ const MAX_CACHED_USERS = 1_000;
 export interface Identity {
   readonly caller: Caller;
   readonly groupIds: readonly number[];
-  /** Set by `act-as`. */
+  /** The user whose ACLs the connection has asked for with `act-as`, such as the holder of a console token. */
   readonly actsAs: string | undefined;
 }
 
@@ -53,6 +53,7 @@ export class AclGate {
     params: ApiParams<Method>,
     call: Call,
   ): Promise<ApiResult<Method>> {
+    // The console needs no role to read the tokens that it checks.
     const isTokenCheck = method === "web-tokens" && identity.actsAs === undefined;
     if (isTokenCheck && nameOf(identity.caller) === CONSOLE_USER) return await call(method, params);
 
@@ -62,6 +63,7 @@ export class AclGate {
     // Loaded on demand, because most clusters have no limited user.
     const { callLimited } = await import("./policy.ts");
     const privileges = await this.#privilegesOf(user);
+    // `true` redacts the response.
     const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
     return await callLimited({ name: user.name, privileges, call: limited }, method, params);
   }
@@ -90,6 +92,7 @@ export class AclGate {
     return { name: actsAs, ...(await this.#groupsOf(`of ${actsAs}`, () => findGroupIds(actsAs))) };
   }
 
+  /** The names of a user's groups, cached under `key`. They are not looked up if no ACL names a group. */
   async #groupsOf(key: string, findIds: () => Promise<readonly number[] | undefined>): Promise<Groups> {
     if (childNamed(configSection(this.#host.cib, "acls"), "acl_group") === undefined)
       return { groups: [], hasUnknownGroups: true };
@@ -139,6 +142,7 @@ function nameOf({ user }: Caller): string {
   return user.slice(0, user.lastIndexOf("@"));
 }
 
+/** Root, the node's own user, and the users whom Pacemaker exempts from ACLs. */
 function isPrivileged(caller: Caller): boolean {
   return caller.uid === 0 || caller.uid === OWNER.uid || isExempt(nameOf(caller));
 }

@@ -1,5 +1,7 @@
 // Enforces the `acl` rule of each method of the control API. A method whose rule is `custom` must have a policy here,
 // or the code does not compile.
+//
+// A limited user is one to whom ACLs apply (limited.ts). docs/reference/acl-rules.md lists what each request needs.
 
 import { assert } from "../../kernel/assert.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
@@ -63,6 +65,7 @@ const CUSTOM_POLICIES: { readonly [Method in CustomMethod]: Policy<Method> } = {
     allows: (user, { plugins = [] }) => (plugins.length === 0 ? user.readsSomething : user.writesAll),
     needs: `a role, and with plugins ${WRITES_ALL.needs}`,
   },
+  // Never runs as it is: change.ts judges each edit.
   "cib-change": { allows: () => false, needs: "write access", otherwise: limitedChange },
   "acl-check": { ...WRITES_ALL, otherwise: checkChange },
   request: {
@@ -83,7 +86,11 @@ const CUSTOM_POLICIES: { readonly [Method in CustomMethod]: Policy<Method> } = {
   },
 };
 
-/** @throws SystoleError `not-allowed` */
+/**
+ * Runs a request of a limited user if the method's policy allows it. Otherwise gives the policy's reduced answer, or
+ * refuses.
+ * @throws SystoleError `not-allowed`
+ */
 export async function callLimited<Method extends HandledMethod>(
   limited: Limited,
   method: Method,

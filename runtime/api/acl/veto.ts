@@ -18,6 +18,7 @@ import type { Limited } from "./limited.ts";
  * @throws SystoleError `not-allowed`: only an administrator can override a veto.
  */
 export async function requireConsent({ name, privileges, call }: Limited, after: Element): Promise<void> {
+  // If the change promotes a resource on a certain node, the agent is asked about that node as the target.
   const promotion = addedPromotion(privileges.cib, after);
   const goal: MoveGoal | undefined = promotion && { ...promotion, kind: "moved", place: "promoted", promoted: true };
   try {

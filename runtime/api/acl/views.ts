@@ -9,7 +9,10 @@ import { runInSlices } from "../../os/concurrency.ts";
 import type { ApiParams, StatusReport } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
 
-/** A client cannot derive health from a partial CIB, so the report comes with its overview. */
+/**
+ * The status report, cut down to what the user may read. A client cannot derive the cluster's health from a partial
+ * CIB, so the node adds that as `overview`. It refuses a user who sees a resource without all of its operation history.
+ */
 export async function limitedStatus(
   { name, privileges: earlier, call }: Limited,
   params: ApiParams<"status">,
@@ -18,12 +21,16 @@ export async function limitedStatus(
     throw denial(name, earlier, "read the status: it needs read access to <cib>, the nodes and their states");
 
   const report = await call("status", params);
-  // The report may be redacted, or have a later CIB.
+  // Privileges belong to one CIB. The report's may be another, because it is redacted or later.
   const privileges = report.cib === earlier.cib ? earlier : new Privileges(report.cib, earlier.rules);
   const visible = visibleReport(privileges, report);
-  const obscured = withHiddenHistory(report.cib, visible.cib);
-  if (obscured !== undefined)
-    throw denial(name, privileges, `read the status: it needs read access to the operation history of ${obscured}`);
+  const resourceWithHiddenHistory = withHiddenHistory(report.cib, visible.cib);
+  if (resourceWithHiddenHistory !== undefined)
+    throw denial(
+      name,
+      privileges,
+      `read the status: it needs read access to the operation history of ${resourceWithHiddenHistory}`,
+    );
 
   const { filterStatus } = await import("../../advice/status/status-filter.ts");
   const wholeStatus = await runInSlices(stepsOfReport(report));

@@ -115,6 +115,7 @@ export class RemoteInvitations {
     for (const close of [...this.#closers.values()]) close();
   }
 
+  /** Answers the joining machine, which calls twice: to learn its name and port (`describe`), and then with its key. */
   async #respond(request: unknown, invitation: Invitation): Promise<RemoteJoinResponse> {
     const { host, config } = this.#deps;
     if (!isRequest.Check(request))
@@ -153,7 +154,7 @@ export class RemoteInvitations {
     }
     link.destroy();
 
-    // Starts that failed for lack of a key would ban the connection.
+    // Clean up the connection resource: its starts that failed for lack of a key would ban it.
     if (awaitsConnection(host.cib, node)) {
       const outcome = await host.request({ id: randomUUID(), request: "cleanup", resource: name, who });
       if (outcome.outcome === "refused") throw refused({ relayed: outcome.code }, outcome.reason);
@@ -216,6 +217,7 @@ function refuseUnlessDown(cib: Element, node: string): void {
   if (active.length > 0) throw refusal(`may still run ${active.join(", ")}. ${fence}`);
   if (configured?.kind !== "remote" || !fencingEnabled) return;
 
+  // It was expected to be online, and is not connected.
   if (state?.attributes["expected"] === "member") throw refusal(`is lost, and not fenced yet. ${fence}`);
   if ((state === undefined || isUnseen(state)) && startupFencing)
     throw refusal(`has not been seen since the cluster started. ${fence}`);

@@ -34,6 +34,7 @@ export class JoinServer {
   readonly #deps: JoinServerDeps;
   /** By identity. */
   readonly #offers = new Map<string, Offer>();
+  /** The offer whose identity each connection has named. The TLS handshake then proves its secret. */
   readonly #claimed = new WeakMap<TLSSocket, Offer>();
   #server: Server | undefined;
   #listener: Promise<Place> | undefined;

@@ -31,7 +31,10 @@ interface ReportingDeps extends PreflightObserverDeps, ReadinessServiceDeps {
 
 export type Reporting = Awaited<ReturnType<typeof attachObservers>>;
 
-/** Call before the host starts. */
+/**
+ * Call before the host starts. Of an attached observer, `run` returns undefined while it is disabled, and `ask`
+ * rejects.
+ */
 export async function attachObservers(deps: ReportingDeps) {
   const { observers, config, log, subscribers, secrets } = deps;
 

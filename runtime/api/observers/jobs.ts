@@ -22,12 +22,13 @@ import type { OutageQuery } from "../../services/messages.ts";
 import { disturbances, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { placementsOf } from "../placement-reasons.ts";
 
-/** No further loss is planned after this time. */
+/** The readiness assessment plans the loss of one node after the other, and begins no further one after this time. */
 const ASSESSMENT_BUDGET_MS = 30_000;
 
 /** A job gets the CIB as a separate argument, because the worker thread has its own copy. */
 type WithoutCib<Whole> = Omit<Whole, "cib">;
 
+/** Each job returns `Steps`: a generator that yields wherever `runJob` may pause it. */
 const JOBS = {
   readiness(cib: Element, report: WithoutCib<Snapshot["report"]>, rest: Omit<Snapshot, "report">) {
     const untilMs = nowMs() + ASSESSMENT_BUDGET_MS;
@@ -78,7 +79,7 @@ function* explain<Result>(cib: Element, epochMs: number, read: (plan: Schedule) 
   return read(plan);
 }
 
-/** Shared by all jobs of this thread. */
+/** No job of this thread runs before this time. */
 let restUntilMs = 0;
 
 /** Runs in time slices. All jobs together take at most `cpuShare` of this thread's time. */

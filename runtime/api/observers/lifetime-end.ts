@@ -1,7 +1,9 @@
 // Decides whether a standby or a maintenance whose lifetime is over may end by itself (lifetimes.ts).
 //
-// A standby always may. In maintenance, an operator may have started or stopped anything, so each service is probed
-// first. These probes are not recorded: if only one node is in maintenance, the cluster would act on them at once.
+// A standby always may. In maintenance, an operator may have started or stopped anything. So it ends only if a probe
+// finds each service in its recorded state, and if the end would cause no action. Otherwise the verdict is an
+// objection, and only an operator can end it. These probes are not recorded: if only one node is in maintenance, the
+// cluster would act on them at once.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -27,7 +29,7 @@ import type { JobRunner } from "./job-runner.ts";
 /** Three times the default timeout of a monitor. */
 const PROBE_TIMEOUT_MS = 60_000;
 const CONCURRENT_PROBES = 8;
-/** Further findings are only counted. */
+/** An objection names this many differences or actions, and then says "and more". */
 const MAX_NAMED = 3;
 
 export interface LifetimeDeps {
@@ -65,7 +67,11 @@ export async function checkEnd(
   return actions.length === 0 ? { edits } : { objection: `its end would have caused ${listed(actions)}.` };
 }
 
-/** The services on the node and its guests, or on all online nodes. What has failed or is deleted shows in the plan. */
+/**
+ * The instances to probe: those on `onlyNode` and its guests, or else on all online nodes. Fence devices and the
+ * connections of remote nodes are left out. So are deleted resources, and "unsettled" ones, which have failed or have a
+ * pending operation: what the cluster would do about those shows among the consequences of the end.
+ */
 function instancesIn(cib: Element, onlyNode: string | undefined): Instance[] {
   const primitives = primitivesById(configurationAt(cib, momentNow()));
   const remotes = remoteNodes(cib);
@@ -103,7 +109,7 @@ async function probeAll(instances: readonly Instance[], deps: LifetimeDeps): Pro
 }
 
 /**
- * Describes how the instance differs from its recorded state, if it does. Every reader sees that text, so it does not
+ * Describes how the instance differs from its recorded state, if it does. Read-only users see that text, so it does not
  * quote the agent.
  */
 async function probe({ id, node, recorded }: Instance, { host, config }: LifetimeDeps): Promise<string | undefined> {

@@ -1,5 +1,6 @@
-// Ends standby and maintenance when their lifetime is over. The coordinator does what an operator would: it checks, and
-// then submits the edit of `systole online` or `systole maintenance off`. If it fails, nothing changes.
+// Ends standby and maintenance when their lifetime is over. The coordinator does what an operator would: it checks
+// (lifetime-end.ts), and then submits the edit of `systole online` or `systole maintenance off`. If the check objects,
+// the objection is stored with the lifetime, and the mode stays on until an operator ends it.
 
 import { randomUUID } from "node:crypto";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -12,7 +13,7 @@ import type { ObserverScope } from "../../node/observers.ts";
 import { epochMs } from "../../os/clock.ts";
 import type { LifetimeDeps } from "./lifetime-end.ts";
 
-/** Between two attempts, as while a transition runs. */
+/** The delay between two attempts to end a mode, as while a transition runs. */
 const RETRY_MS = 1_000;
 /** The wall clock may be stepped, so no timer is set further ahead. */
 const MAX_SLEEP_MS = 10_000;
@@ -52,7 +53,10 @@ export function observeLifetimes(scope: ObserverScope, deps: LifetimeDeps): void
   schedule(0);
 }
 
-/** A node that is being patched stays drained until its turn is over. */
+/**
+ * A mode with an objection waits for an operator. A node that `systole patch` is patching stays in standby until its
+ * turn is over.
+ */
 function mayEnd({ mode, node, objection }: Lifetime, cib: Element): boolean {
   return objection === undefined && (mode !== "standby" || patchRecordOf(cib)?.turn?.node !== node);
 }
@@ -63,6 +67,7 @@ async function end(lifetime: Lifetime, deps: LifetimeDeps, signal: AbortSignal):
   const { checkEnd } = await import("./lifetime-end.ts");
 
   const verdict = await checkEnd(lifetime, cib, deps, signal);
+  // The check takes time. Its verdict holds only if the view and the configuration are still the same.
   const isCurrent =
     host.standing?.view.id.number === standing?.view.id.number &&
     childNamed(host.cib, "configuration") === childNamed(cib, "configuration");

@@ -41,6 +41,7 @@ interface MetricsServerOptions extends Pick<MetricsDeps, "log"> {
 /** Serves the metrics if they are configured. While the observer is disabled, the port is closed. */
 export function observeMetrics(scope: ObserverScope, { config, report, reporting, jobs, log }: MetricsDeps): void {
   const statistics = new Statistics();
+  // The last assessment that was current. Its faults are exported until the next, so that alerts on them do not reset.
   let assessed: StatusReport["readiness"];
   const compute = async (): Promise<string | undefined> => {
     const { cib, ...status } = await report();

@@ -22,6 +22,10 @@ export interface PreflightObserverDeps extends Pick<PreflightDeps, "plugins" | "
   readonly attachedNodes: () => readonly CheckedNode[];
 }
 
+/**
+ * Runs the preflight checks in rounds, whose results go into a node attribute, and serves the peers' requests for a
+ * check.
+ */
 export function observePreflights(scope: ObserverScope, deps: PreflightObserverDeps) {
   const { host, config, attachedNodes } = deps;
   // Results that nobody renews must not stay in the CIB.
@@ -68,7 +72,10 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
   const refreshReports = watchPrimaryReports(scope, scoped);
   return {
     ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),
-    /** Repeats the preflight checks and the primaries' reports, so that the readiness assessment has fresh inputs. */
+    /**
+     * Repeats the preflight checks and the primaries' reports, so that the readiness assessment has fresh inputs.
+     * `asksScripts`: also runs the monitors of script agents, to find stray copies.
+     */
     refresh: (asksScripts: boolean) =>
       Promise.all([refreshReports(), ...all().map((preflights) => preflights.refresh(asksScripts))]),
   };

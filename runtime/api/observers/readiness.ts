@@ -1,4 +1,9 @@
-// Connects the readiness assessment to a running node: one member computes it, and sends it to all.
+// Connects the readiness assessment, which predicts whether the cluster survives the loss of a node, to a running node.
+// The coordinator computes it, and sends it to all members. A fault is a problem that endangers a failover.
+//
+// The parts are in advice/forecast/assessment/. The assessor decides when to compute, and the board holds the latest
+// result on each node. Confirmations hold back a new fault until it has lasted. The handover fetches the faults that
+// other members know, and announcements turn changes into alerts.
 
 import { Announcements } from "../../advice/forecast/assessment/announcements.ts";
 import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
@@ -104,6 +109,7 @@ export class ReadinessService {
     host.rpc.callAll("readiness", publication).catch(this.#scope.fail);
   }
 
+  /** The node that assesses: the coordinator. Undefined while a new view forms. */
   #responsibleNode(): NodeId | undefined {
     const { standing } = this.#deps.host;
     return standing?.established === true ? standing.coordinator : undefined;
@@ -158,6 +164,10 @@ export class ReadinessService {
     return withRedactedTexts(readiness, (text) => hide(redact(text)).slice(0, MAX_READINESS_CHARACTERS));
   }
 
+  /**
+   * Sends an assessment to the members, with its unconfirmed faults set apart. A member that has not yet handed over
+   * its faults is skipped, because the assessment would erase them.
+   */
   #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
     const { members } = report.standing.view;

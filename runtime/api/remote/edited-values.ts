@@ -20,8 +20,11 @@ import type { Write } from "./write-policy.ts";
 const MAX_LEFTOVERS = 16;
 
 /**
- * The writes that the edits amount to. Undefined if they change anything but properties and node attributes. Capacities
- * count as attributes only on `ownNode`.
+ * The writes that the edits amount to. Undefined, which refuses the edits, if they:
+ * - change anything but properties and node attributes, where capacities count as attributes only on `ownNode`
+ * - spread a reference to a secret, which a node would resolve as root
+ * - exceed MAX_LEFTOVERS
+ * - put a new name into one of the cluster's own sets
  */
 export function editedValues(cib: Element, edits: readonly CibEdit[], ownNode: string): Write[] | undefined {
   const applied = applyEdits(cib, edits);
@@ -63,6 +66,7 @@ function otherSections(cib: Element): Element[] {
   return sections.filter(({ name }) => !["configuration", "crm_config", "nodes"].includes(name));
 }
 
+/** The nvpairs, with their sets, that `owner` has and `other` lacks or has in another form. */
 function pairsOnlyIn(owner: Element | undefined, other: Element | undefined): { set: Element; pair: Element }[] {
   const changed = owner?.children.filter((set) => !other?.children.includes(set)) ?? [];
   return changed.flatMap((set) => {
@@ -78,6 +82,7 @@ function entersClusterSet(before: Element | undefined, set: Element, name: strin
   return idOf(set).startsWith("systole-") && !pairs.some(({ attributes }) => attributes["name"] === name);
 }
 
+/** Counts the pairs of this name, and the empty sets. */
 function leftovers(owner: Element | undefined, name: string): number {
   const sets = owner?.children ?? [];
   const copies = sets.flatMap((set) => childrenNamed(set, "nvpair")).filter((pair) => pair.attributes["name"] === name);

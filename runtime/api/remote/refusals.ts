@@ -1,9 +1,10 @@
 // Handles the writes of a remote node's agent that write-policy.ts has refused. Agents often ignore the error, so a
 // refusal fails the start or promotion that is running. It also stays on record until the agent repeats the write with
-// success, or the instance stops.
+// success, or the instance starts or stops cleanly.
 //
-// The node's owner, the member that holds its connection, decides this, so it holds for a daemon of any release. The
-// record is in the CIB, so it holds for the next owner too.
+// This runs on the node's owner, the member that holds the link to its daemon, so it works with a daemon of any
+// release. It watches the messages on each link to know which operation runs. The record is a node attribute in the
+// CIB, so it holds for the next owner too.
 
 import { randomUUID } from "node:crypto";
 import { recordedWho } from "../../client/caller.ts";
@@ -35,7 +36,7 @@ interface LinkState {
   readonly link: LinkId;
   readonly node: string;
   isAttached: boolean;
-  /** By instance. An operation of the former owner has no call until it is replayed. */
+  /** The running operations, by instance. One that the former owner began has no call until this owner repeats it. */
   readonly running: Map<string, { readonly operation: Operation | undefined; readonly call?: AgentCall }>;
 }
 
@@ -68,6 +69,7 @@ export class Refusals {
     if (input.type !== "link-message" || state === undefined) return input;
 
     const { message } = input;
+    // A daemon that attaches lists as `unsettled` the operations whose results are not committed yet.
     if (message.type === "attached" && !state.isAttached)
       for (const operation of message.unsettled) state.running.set(operation.resource.id, { operation });
     if (message.type !== "outcome") return input;
@@ -84,7 +86,10 @@ export class Refusals {
     return open?.operation?.action ?? open?.call?.verb;
   }
 
-  /** Call before the agent learns of the refusal. */
+  /**
+   * Records a refused write. If a start or promotion is running, the record names it in `failing`, by its transition
+   * key. Call this before the agent learns of the refusal.
+   */
   async refused(node: string, instance: string, { subject, grant }: RefusedWrite): Promise<void> {
     const id = baseId(instance);
     const write = { subject, ...given({ grant }) };
@@ -108,12 +113,14 @@ export class Refusals {
     await this.#host.request({ request: "attribute", id: randomUUID(), ...update, who });
   }
 
+  /** Removes a write from the record, because the agent has made it with success. */
   written(node: string, instance: string, subject: string): void {
     const id = baseId(instance);
     const record = this.#read(node, id);
     this.#write(node, id, { ...record, writes: record.writes.filter((other) => other.subject !== subject) });
   }
 
+  /** The outcome to pass on: a failure if the record names this operation, and otherwise the agent's own. */
   #conclude(node: string, { resource, action, transitionKey }: Operation, outcome: AgentOutcome): AgentOutcome {
     const id = baseId(resource.id);
     const { writes, failing } = this.#read(node, id);
@@ -122,8 +129,8 @@ export class Refusals {
       return { outcome: "error", code: "privileges", reason: sanitizeMessage(refusalText(this.#host.cib, id, writes)) };
     }
 
-    const isFresh = (action === "start" || action === "stop") && exitStatusOf(outcome, false).rc === 0;
-    if (isFresh) this.#write(node, id, { writes: [] });
+    const clearsRecord = (action === "start" || action === "stop") && exitStatusOf(outcome, false).rc === 0;
+    if (clearsRecord) this.#write(node, id, { writes: [] });
     return outcome;
   }
 

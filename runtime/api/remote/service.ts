@@ -35,6 +35,7 @@ export interface RemoteService extends Pick<RemoteLinks, "perform" | "request"> 
 export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
   const { host, config, plugins, secrets, cluster, redact } = deps;
   let tools: Promise<RemoteTools> | undefined;
+  // The keys of the daemons in the replicas of bundles.
   const replicas = new ReplicaKeys({ self: config.self.id, host, keys: secrets.remoteKeys });
   const accessOf = (container: string) => replicas.accessOf(container);
   const refusals = new Refusals(host);
@@ -83,6 +84,10 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
   };
 }
 
+/**
+ * Serves the requests of other members for a remote node whose link this member holds: the output of its services, and
+ * the trial of a new plugin version (`remoteProof`). Texts from the remote node are redacted here.
+ */
 function relayRequests(links: RemoteLinks, { host: { rpc }, redact }: RemoteServiceDeps): void {
   const clean = (text: string): string => sanitizeMessage(redact(text));
 

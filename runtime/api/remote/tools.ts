@@ -1,5 +1,9 @@
 // Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only what
 // write-policy.ts allows.
+//
+// The remote node's daemon sends each call to the member that holds its connection, where this code runs. A call's
+// `placement` says how costly it is (pacemaker-tools/tool.ts). The caller's `entitlements` cover the resources that may
+// run on its node.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -85,6 +89,7 @@ export class RemoteTools {
   readonly #refusals: Refusals;
   readonly #changes: AgentChanges;
   readonly #expensive = concurrencyLimit(1);
+  /** Caches the visible part (`shown`) of a configuration section (`of`), for each remote node. */
   readonly #visible = new WeakMap<ToolCaller["entitlements"], { readonly of: Element; readonly shown: Element }>();
 
   constructor(deps: RemoteToolDeps, refusals: Refusals) {
@@ -93,6 +98,10 @@ export class RemoteTools {
     this.#changes = new AgentChanges(deps.host);
   }
 
+  /**
+   * Runs a call here, unless its tool is not in TOOLS or the call needs a process. Then the daemon is told to start
+   * that process, but a known writing call is refused. A refused write of an agent is reported to refusals.ts.
+   */
   async run(params: LinkParams<"tool">, caller: ToolCaller): Promise<LinkResult<"tool">> {
     const { name, args, resource } = params;
     if (!TOOLS.has(name)) return NEEDS_PROCESS;
@@ -129,8 +138,8 @@ export class RemoteTools {
   #context(invocation: Invocation): ToolContext {
     const { params, writer, output } = invocation;
     return {
-      // An operator on the remote node counts as an agent, so that the tool does not wait for its write: the daemon
-      // makes that only after the call.
+      // A tool with a `resource`, even an empty one, acts as for an agent and does not wait for its write to be
+      // committed. An operator's call must not wait either: the daemon writes attributes only after the call.
       resource: params.resource ?? "",
       cib: {
         isLive: true,
@@ -151,6 +160,7 @@ export class RemoteTools {
     };
   }
 
+  /** Runs the expensive calls one at a time, each followed by a pause that its caller does not wait for. */
   #paced(run: () => Promise<number>): Promise<number> {
     return new Promise((resolve, reject) => {
       void this.#expensive(async () => {

@@ -36,9 +36,10 @@ export function visibleConfiguration(redacted: Element, covers: Covers): Element
 }
 
 /**
- * Undoes the redaction of an agent's own values, whose names may look like those of secrets: `keydb_REPL_INFO`. Its own
- * are the values for which it has a grant, and the attributes that look secret only because they begin with the id of
- * its resource.
+ * Undoes the redaction of an agent's own values, whose names may look like those of secrets: `keydb_REPL_INFO`. `shown`
+ * is the redacted CIB, and `cib` the stored one. An agent's own values are those for which it has a grant, and the
+ * attributes that look secret only because they begin with the id of its resource. Attributes are restored only on the
+ * nodes where the resource may run or has run.
  */
 export function withAgentValues(shown: Element, cib: Element, { instance }: Writer): Element {
   const id = baseId(instance ?? "");

@@ -49,16 +49,22 @@ export function subjectOf({ node, name }: Target): string {
   return oneLine(subject, MAX_SUBJECT_CHARACTERS);
 }
 
-/** Undefined if the write is allowed. */
+/**
+ * Why the write is refused; undefined if it is allowed. The first rule that applies decides:
+ * - A name or value that `attributeRefusal` forbids is refused.
+ * - A node may write its own attributes.
+ * - Any other write is refused unless the agent of a resource makes it, and the name does not control the cluster.
+ * - An agent in a guest may write its resource's transient attributes on the guest's host.
+ * - An attribute of another node is refused unless that node is a peer of the resource (`isPeer`).
+ * - The resource needs a grant for the name. Even then, a monitor may not name a new primary (`namesPrimaryLate`).
+ */
 export function refusalOf(cib: Element, writer: Writer, write: Write): Refusal | undefined {
   const { node, name, value } = write;
   const subject = subjectOf(write);
   const obstacle = attributeRefusal(node === undefined ? new Map() : attributesOf(cib, nodeId(cib, node)), name, value);
   if (obstacle !== undefined) return { subject, obstacle };
-  // A node may write its own attributes.
   if (node === writer.node) return undefined;
 
-  // Any other write is open only to the agent of a resource, and usually needs a grant.
   const grant = grantFor(write);
   if (writer.instance === undefined || !isGrantable(grant)) return { subject };
   if (isOwnOnHost(cib, writer, write)) return undefined;
@@ -82,6 +88,7 @@ function namesPrimaryLate(cib: Element, id: string, writer: Writer, { node, name
   return allNodes(cib).some((other) => other.name !== writer.node && mayBeActive(cib, id, other.name));
 }
 
+/** Whether the resource is active on the node, or is allowed there and has not been probed yet. */
 function mayBeActive(cib: Element, id: string, node: string): boolean {
   const isProbed = historyOn(cib, id, node).some(({ status }) => status !== STATUS.pending);
   if (!isProbed) return resourcesAllowedOn(cib, node).has(id);
@@ -94,7 +101,8 @@ export function grantFor({ node, name }: Target): string {
 
 /**
  * Whether the resource may run on the node, or has run there. So a node stays a peer after a ban: the primary must
- * still mark its data as outdated.
+ * still mark its data as outdated. If the resource addresses the hosts of its guests
+ * (`container-attribute-target=host`), those hosts are peers too.
  */
 export function isPeer(cib: Element, id: string, node: string): boolean {
   const concerns = (resource: string, candidate: string): boolean =>

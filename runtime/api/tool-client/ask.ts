@@ -1,5 +1,9 @@
-// Fallback for ask.pl where Perl is missing. It imports little from the project, because every module would slow down
-// each monitor.
+// Sends a call of one of Pacemaker's tools, such as crm_attribute, to the node's control socket, and prints the result.
+// `quick` asks the node to run the call only if it needs no process. If the node cannot be reached or declines, the
+// full `program` runs instead.
+//
+// tool.sh starts this in place of ask.pl where Perl is missing. It imports little from the project, because every
+// module would slow down each monitor.
 
 import { spawnSync } from "node:child_process";
 import { connect } from "node:net";
@@ -10,6 +14,7 @@ const path = process.env["SYSTOLE_SOCKET"] || "/run/systole/control.sock";
 const resource = process.env["OCF_RESOURCE_INSTANCE"];
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
 
+/** Exits with 102, Pacemaker's code for a lost connection. */
 function fail(text: string): never {
   processOutput.err(`${tool}: ${text}\n`);
   process.exit(102);
@@ -38,6 +43,7 @@ node.setEncoding("utf8").on("data", (text: string) => {
   received = lines.pop() ?? "";
   for (const line of lines) {
     if (line.startsWith('{"push"')) continue;
+    // The last two codes: a read-only user, and a node of an older release.
     if (/"error":\{"code":"(needs-process|not-allowed|request-invalid)"/.test(line)) runProgram();
     const refusal = /"error":.*"message":"(.*)"/.exec(line)?.[1];
     if (refusal !== undefined) fail(`The Systole node refused the request: ${refusal}`);

@@ -1,4 +1,6 @@
 // The options of `node:child_process`.
+//
+// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import type { ExecFileOptions, SpawnOptions } from "node:child_process";
 import { fileURLToPath } from "node:url";

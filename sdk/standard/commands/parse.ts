@@ -111,6 +111,7 @@ function split(source: string): Word[][] | { readonly needsShell: string } {
       words = [];
       members.push(words);
     }
+    // A blank or a single `|` ends the word.
     if (/^(?:[ \t\n]|\\\n.|\|$)/.test(token)) {
       word = undefined;
       continue;

@@ -45,6 +45,10 @@ class Rewriter {
     this.#copy(text);
   }
 
+  /**
+   * Copies one token, and tracks the constructs that it opens or closes. `((` is pushed as two entries, one for each
+   * `)`. The entry `))` marks arithmetic, in which `<<` is a shift and begins no here-document.
+   */
   #step(): void {
     const innermost = this.#open.at(-1);
     const quoted = innermost === '"';

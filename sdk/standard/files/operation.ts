@@ -1,5 +1,7 @@
 // Runs an operation of `node:fs` on `ctx.fs`. A denial is EACCES and does not fail the call: libraries probe for files
 // that they can do without.
+//
+// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host, denial and strict.
 
 import { Buffer } from "node:buffer";
 import { resolve } from "node:path";
@@ -25,7 +27,7 @@ export function toPath(path: PathLike): string {
   return resolve("/", spellingOf(path));
 }
 
-/** `..` after a name, which may be a link or missing, or `.` after the last name. */
+/** Matches `..` after a name, which may be a link or missing, or `.` after the last name. */
 const DOTS_AFTER_NAME = /(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*(?:\.\.(?:\/|$)|\.\/*$)/;
 /** The calls that work only on directories, so a final slash changes nothing. */
 const DIRECTORY_CALLS = ["scandir", "mkdir", "rmdir"];

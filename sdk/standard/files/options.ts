@@ -1,4 +1,8 @@
 // The option tables of `node:fs`.
+//
+// A `supported` option works as in Node.js, and a `harmless` one has no effect that matters. An `ignored` one throws in
+// a strict plugin and warns in others, and a `refused` one always throws (../options.ts). The arguments of those two
+// are the advice, and the values that are accepted anyway.
 
 import type * as fs from "node:fs";
 import type * as promises from "node:fs/promises";

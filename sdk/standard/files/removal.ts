@@ -1,4 +1,6 @@
 // `unlink`, `rmdir` and `rm` of `node:fs`.
+//
+// A strict plugin is one with `strict: true` (../options.ts).
 
 import type { RmOptions } from "node:fs";
 import { join } from "node:path";

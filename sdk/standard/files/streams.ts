@@ -1,4 +1,6 @@
 // The streams of `node:fs`. They hold no file open: each read or write is one request.
+//
+// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { Buffer } from "node:buffer";
 import { errorMonitor } from "node:events";

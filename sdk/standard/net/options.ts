@@ -1,4 +1,8 @@
 // The options of `node:net`. Those of a connection hold for `node:tls` and `node:http` too.
+//
+// A `supported` option works as in Node.js, and a `harmless` one has no effect that matters. An `ignored` one throws in
+// a strict plugin and warns in others, and a `refused` one always throws (../options.ts). The arguments of those two
+// are the advice, and the values that are accepted anyway.
 
 import type { ListenOptions, NetConnectOpts, ServerOpts, SocketConstructorOpts } from "node:net";
 import type { TcpRoute } from "../../mod.ts";

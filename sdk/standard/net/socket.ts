@@ -1,5 +1,7 @@
 // `net.Socket` over a connection of the host. It belongs to the call that connected it, and ends silently with that
 // call: a `close` event would make client libraries reconnect outside of any call.
+//
+// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call and host.
 
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
@@ -154,6 +156,7 @@ export class Socket extends Duplex {
   }
 
   override emit(event: string | symbol, ...args: unknown[]): boolean {
+    // As in Node.js, the argument of `close` says whether the socket had an error.
     const emit = (): boolean => super.emit(event, ...(event === "close" ? [this.errored !== null] : args));
     return this.#call === undefined ? emit() : this.#call.emit(emit);
   }

@@ -1,4 +1,6 @@
 // Converts the options of `node:tls` to the `TlsOptions` of `ctx`.
+//
+// A strict plugin is one with `strict: true` (../options.ts).
 
 import type { CommonConnectionOptions, ConnectionOptions, SecureContextOptions } from "node:tls";
 import type { TlsOptions, TlsVersion } from "../../mod.ts";
@@ -94,7 +96,7 @@ const ALWAYS_SET = 0x2_0000 | 0x200_0000;
 /** SSL_OP_NO_TLSv1 and SSL_OP_NO_TLSv1_1, which hold by default. */
 const NO_OLD_VERSIONS = 0x400_0000 | 0x1000_0000;
 
-/** The members of `TlsOptions` that the nodes of feature level 5 know. They refuse others. */
+/** The members of `TlsOptions` that an older node, of feature level 5, knows. It refuses others. */
 const LEVEL_5_OPTIONS = ["ca", "cert", "key", "passphrase", "serverName", "verify", "alpn"];
 
 const decode = (bytes: string | Uint8Array): string =>
@@ -139,6 +141,7 @@ function algorithms(options: NodeTlsOptions): TlsOptions {
   const { ciphers, ecdhCurve, sigalgs } = options;
   const range = versions(options);
   const bits = options.secureOptions ?? 0;
+  // The bits that can be honoured. Those that forbid old versions can be, unless `range` asks for such a version.
   const known = UNSAFE_RENEGOTIATION | ALWAYS_SET | (legacyOptions(range).length === 0 ? NO_OLD_VERSIONS : 0);
   if ((bits & ~known) !== 0)
     reportUnsupported("This value of the TLS option secureOptions", "Use minVersion, maxVersion and ciphers.");

@@ -1,5 +1,7 @@
-// `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are read as `$` reads them, and a denial fails
+// `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are parsed as for zx's `$`, and a denial fails
 // the call.
+//
+// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, denial and strict.
 
 import { Buffer } from "node:buffer";
 import { isAgentError } from "../../mod.ts";
@@ -24,7 +26,7 @@ const MAX_BUFFER_BYTES = 1024 * 1024;
 const NOT_EXECUTABLE_EXIT_CODE = 126;
 
 /** Tells apart the arguments, the options and the callback, which are all optional. */
-function sort(rest: Rest) {
+function splitArguments(rest: Rest) {
   const args = rest.find((arg): arg is readonly string[] => Array.isArray(arg)) ?? [];
   const options = rest.find((arg): arg is Options => typeof arg === "object" && arg !== null && !Array.isArray(arg));
   return { args: args.map(String), options: options ?? {}, callback: rest.find((arg) => typeof arg === "function") };
@@ -66,7 +68,7 @@ function planShellCommand(call: Call, command: string): Plan {
 }
 
 export function spawn(program: string, ...rest: Rest): Child {
-  const { args, options } = sort(rest);
+  const { args, options } = splitArguments(rest);
   const call = currentCall("node:child_process");
   checkOptions("node:child_process", CHILD_PROCESS, options);
   const { shell, stdio, signal, killSignal, timeout = 0 } = options;
@@ -98,9 +100,9 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
 
   // Stop reading after a timeout or an error. The kill misses a process that the program has left running, and its open
   // pipes would delay `close`.
-  const isAwaited = startsLikeNode(currentCall("node:child_process"));
+  const awaitsPipes = startsLikeNode(currentCall("node:child_process"));
   const abandonOutput = (): void => {
-    for (const stream of isAwaited ? [child.stdout, child.stderr] : []) stream?.destroy();
+    for (const stream of awaitsPipes ? [child.stdout, child.stderr] : []) stream?.destroy();
   };
   const timer = options.timeout ? setTimeout(abandonOutput, options.timeout) : undefined;
 
@@ -154,14 +156,14 @@ function promisifiable(start: (program: string, ...rest: Rest) => Child) {
 }
 
 export const execFile = promisifiable((program, ...rest) => {
-  const { args, options, callback } = sort(rest);
+  const { args, options, callback } = splitArguments(rest);
   const child = spawn(program, args, { ...options, stdio: "pipe" });
   collect(child, [program, ...args].join(" "), options, callback);
   return child;
 });
 
 export const exec = promisifiable((command, ...rest) => {
-  const { options, callback } = sort(rest);
+  const { options, callback } = splitArguments(rest);
   return execFile(command, { ...options, shell: options.shell || true }, callback);
 });
 

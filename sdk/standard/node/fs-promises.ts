@@ -1,4 +1,6 @@
 // `node:fs/promises` over `ctx.fs`.
+//
+// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { Buffer } from "node:buffer";
 import { dirname, join, relative } from "node:path";

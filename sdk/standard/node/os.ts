@@ -1,4 +1,6 @@
 // `node:os`: what holds for every plugin. Facts of the machine throw, because an invented one would mislead a monitor.
+//
+// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { findCall } from "../call.ts";
 import { unavailable } from "../errors.ts";

@@ -1,5 +1,7 @@
 // `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that
 // call.
+//
+// A call is one invocation of a plugin function (../call.ts).
 
 import { findCall } from "../call.ts";
 import { abortError } from "../errors.ts";
@@ -42,7 +44,7 @@ class Timeout {
     this.#disarm?.();
     const call = findCall();
     // A call that has used a standard API sets no timer after its end, or a client library would reconnect for ever.
-    // The timers of other calls outlive them.
+    // The timers of a call that has used none keep running after its end.
     if (this.#cleared || (call?.ended === true && call.usedStandardApi)) return this;
 
     const run = inCall(this.#callback, this.#args);

@@ -1,4 +1,6 @@
 // `node:tls`, as a client. The host performs the handshake and verifies the server.
+//
+// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host and strict.
 
 import { X509Certificate } from "node:crypto";
 import type { TlsOptions, TlsSession } from "../../mod.ts";
@@ -33,7 +35,8 @@ export class TLSSocket extends Socket {
     this.#options = options;
 
     if (!(plain instanceof Socket)) {
-      // http2-wrapper, which got imports, reads this of a socket that it never uses.
+      // A custom stream is refused only when it is used. The library `got` imports http2-wrapper, which makes such a
+      // socket just to read `_handle._parentWrap`.
       if (plain) Object.assign(this, { _handle: { _parentWrap: {} } });
       if (plain) this.on("newListener", refuseCustomStream);
       return;

@@ -1,4 +1,6 @@
 // Calls a plugin function as a node does, with bounded waiting, and checks the rules that apply to every call.
+//
+// harness.ts defines the kit's terms, such as trial and evidence.
 
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
@@ -171,6 +173,7 @@ async function untilEnded(
   hasEnded: () => boolean,
 ): Promise<void> {
   let seen = 0;
+  // Rounds without progress. The first QUIET_TURNS are turns of the event loop, and the later ones real pauses.
   let quiet = 0;
   while (!hasEnded()) {
     await (quiet < QUIET_TURNS ? nextTurn() : pause(PAUSE_MS));

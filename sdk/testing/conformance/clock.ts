@@ -111,7 +111,13 @@ export class CallClock {
     return this.#timers.reduce<Timer | undefined>((a, b) => (a !== undefined && a.dueMs <= b.dueMs ? a : b), undefined);
   }
 
-  /** Real time for which the call must be idle before the clock may jump. Undefined if it has no timer. */
+  /**
+   * Real time for which the call must be idle before the clock may jump. Undefined if it has no timer. A jump while the
+   * plugin still computes would fire its timeout too early, so:
+   * - With work in the thread pool, the clock waits longest, unless the timer is only a pause.
+   * - Without such work, a wait of the kit's own (`wait`) fires at once.
+   * - Otherwise a small share of the timer passes in real time.
+   */
   requiredIdleMs(): number | undefined {
     const next = this.#next();
     if (next === undefined) return undefined;

@@ -10,11 +10,11 @@ import type { Check } from "./report.ts";
  * warning. Run it after all older checks, because it may disturb a plugin's module state.
  */
 export function sinceEdition(edition: number, [rule, prove]: Check): Check {
-  const mark = (error: unknown): never => {
+  const rethrowWithEdition = (error: unknown): never => {
     if (error instanceof NotChecked) throw error;
     const violation = error instanceof Violation ? error : new Violation(rule, messageOf(error));
     violation.since = Math.max(violation.since, edition);
     throw violation;
   };
-  return [rule, () => prove().catch(mark)];
+  return [rule, () => prove().catch(rethrowWithEdition)];
 }

@@ -113,6 +113,7 @@ function fileRequests(
   if (method !== "rename") return [{ kind: "write", path }];
   const to = absolutePath(String(second));
   const both = [path, to].map((written): GrantRequest => ({ kind: "write", path: written }));
+  // A rename to a readable path would reveal the content, so the source must be readable too.
   return isReadable(to) ? [...both, { kind: "read", path }] : both;
 }
 

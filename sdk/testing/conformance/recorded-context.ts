@@ -109,7 +109,10 @@ export class CallRecorder {
     return this.#controller.signal;
   }
 
-  /** Changes whenever the plugin makes a call or gets a reply. */
+  /**
+   * Changes whenever the plugin makes a call or gets a reply. Its whole part counts the calls, and its fraction the
+   * replies to the recent ones.
+   */
   get progress(): number {
     return (
       this.requests.length +

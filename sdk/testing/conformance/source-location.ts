@@ -39,6 +39,7 @@ export function locationOfFunction(work: PluginFunction): SourceLocation | undef
   if (script === undefined) return undefined;
   const { url, line, column } = script;
   const entry = findSourceMap(url)?.findEntry(line, column);
+  // The function belongs to the SDK, not to the plugin.
   if (entry !== undefined && "originalSource" in entry && entry.originalSource.startsWith("systole:")) return undefined;
   return entry !== undefined && "originalSource" in entry
     ? { file: asPath(entry.originalSource), line: entry.originalLine + 1, column: entry.originalColumn + 1 }

@@ -1,5 +1,8 @@
 // The conformance scenario for what `defineDaemon` promises: no second copy, a wait for the address, and a failure for
 // a frozen daemon. An author's override loses these if it skips the standard operation, or ignores its result.
+//
+// ../harness.ts defines the kit's terms, such as trial and evidence.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { addressesOf } from "../../../daemon/declarations.ts";
 import { channelOf } from "../capability-call.ts";
@@ -14,6 +17,7 @@ import { keyOf } from "./timeouts.ts";
 async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
   const when = "beside a copy that was started by hand";
   const { world } = agent.harness;
+  // Counted before the daemon becomes a copy, which adds one to `world.processes`.
   const processes = world.processes.length;
   world.disownDaemon();
   // The agent does not see the copy at all, which the rule `sees-a-foreign-copy` judges.
@@ -27,7 +31,7 @@ async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
   if (launch >= 0 && call.requests.slice(launch).some(channelOf)) return;
   recordEvidence();
 
-  // A start may replace the copy.
+  // A start may stop the copy and take its place. The world then has lost the copy's process.
   if (world.processes.length <= processes) return;
   if (launch >= 0) throw violation(`\`start\` launched the daemon ${when}`, agent.sourceOf("start"));
   if (preflight.outcome.answer === "ready" && "error" in outcome)
@@ -49,6 +53,7 @@ export const DECLARATION_SCENARIOS: Scenarios = {
     const checks = await healthChecks(context, agent);
     if (declaresSearch(agent.spec, params) && addressesOf(declared, world.context(params)).length > 0) {
       await expectFailedStart(context, "the daemon never listened on its `address`", (request) => {
+        // The search for listeners finds none.
         if (request.name === "daemon.findCopies") return { instead: [] };
         return checks.has(keyOf(request)) ? noConnection(request) : undefined;
       });

@@ -1,5 +1,8 @@
 // Scenarios in which an overlooked process or role would run twice: a foreign copy, the remains of a crash, and checks
 // that get no answer.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { CallResult } from "../caller.ts";
 import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
@@ -110,6 +113,7 @@ export const DOUBLE_PRIMARY_SCENARIOS: Scenarios = {
 
   async "heeds-a-conflict"(context) {
     const agent = await prepareFor(context, "promote");
+    // While the service is still unpromoted, `record.replace` returns false, as if another node had changed the record.
     const fault: FaultInjector = (_at, { name }) =>
       name === "record.replace" && agent.truth?.state() === "running" ? { instead: false } : undefined;
 

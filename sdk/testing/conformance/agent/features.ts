@@ -1,4 +1,6 @@
 // Scenarios for changed parameters and for optional agent features: reload, notify and migration.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import { Value } from "typebox/value";
 import { lackOf } from "../../unscripted.ts";
@@ -41,6 +43,7 @@ async function requestsOf(
   return (await agent.call(verb, { params, placeholders, isTrial: true })).call.requests;
 }
 
+/** Changes each text parameter in turn, and blames an agent whose requests have only the old value. */
 export const PARAMETER_SCENARIOS: Scenarios = {
   async "takes-new-parameters"({ enter, canReload }) {
     const { params } = (await enter()).harness;
@@ -156,6 +159,11 @@ async function differenceOf(context: ScenarioContext, verb: "start" | "reload", 
   return { ...result, requests: result.requests.filter((request) => !usual.includes(serializeRequest(request))) };
 }
 
+/**
+ * Checks that `reload` applies the changed parameter `name`, if `start` passes it to the daemon or writes it to a file.
+ * A successful `reload` must then write a file or restart the daemon likewise, or send a request that may set the
+ * value.
+ */
 async function expectApplied(context: ScenarioContext, name: string, params: ParameterValues): Promise<void> {
   const started = (await differenceOf(context, "start", params)).requests;
   const settings = started.filter((request) => CONFIGURES.test(request.name));

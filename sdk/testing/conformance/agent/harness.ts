@@ -1,4 +1,6 @@
 // Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
+//
+// ../harness.ts defines the kit's terms, such as evidence and `truth`.
 
 import { formatMonitorResult, parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState, UnknownState } from "../../../resource-agent.ts";
@@ -81,7 +83,10 @@ export interface AgentHarnessOptions {
   /** Initial content of `ctx.state`. */
   readonly state: Map<string, string> | undefined;
   readonly fake: AgentWorld;
-  /** The operations that return before they take effect, each with its state. All scenarios of a report share it. */
+  /**
+   * The operations that were seen to return before they take effect, each with the state that it then reaches. All
+   * scenarios of a report share this map.
+   */
   readonly lateOperations: Map<Verb, Observation>;
 }
 

@@ -3,6 +3,8 @@
 // Both fake nodes have the same parameters, files and programs, so even a correct agent may take them for one machine.
 // A wrong result is therefore a violation only if the kit can prove that the agent could tell them apart. Otherwise the
 // rule is not checked.
+//
+// ../harness.ts defines the kit's terms, such as trial, evidence and `truth`.
 
 import { type CapabilityCall, channelOf, isLoopback, serializeRequest, serverOf } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
@@ -80,15 +82,15 @@ async function doubtOf(pair: NodePair): Promise<string | undefined> {
 }
 
 /** Resolves with what `verb` did wrong, if anything. */
-type Trial = (pair: NodePair) => Promise<string | undefined>;
+type PairCheck = (pair: NodePair) => Promise<string | undefined>;
 
-async function check(context: ScenarioContext, verb: Verb, trial: Trial): Promise<void> {
+async function check(context: ScenarioContext, verb: Verb, findMistake: PairCheck): Promise<void> {
   const enterPair = await pairsOf(context);
   if (enterPair === undefined) return;
 
   const pair = await enterPair();
   await pair.first.start();
-  const seen = await trial(pair);
+  const seen = await findMistake(pair);
   if (seen === undefined) return recordEvidence();
 
   const doubt = await doubtOf(await enterPair());

@@ -1,5 +1,8 @@
 // Conformance scenarios for a service that is alive but does not serve: it never gets ready, it breaks down later, or a
 // second error hits the monitor that should report the first.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and `truth`.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { parseMonitorResult } from "../../../monitor-result.ts";
 import { systemFailure } from "../../fake-pipe.ts";
@@ -47,7 +50,10 @@ export function noConnection(request: CapabilityCall): Fault {
   return serverOf(request) === undefined ? { reply: { ...FAILED_COMMAND, stderr: "Connection refused" } } : CLOSED_PORT;
 }
 
-/** What each health check of a broken service gets; undefined if the error cannot happen to it. */
+/**
+ * The ways in which a health check of a broken service fails. Each gives the fault for a request, or undefined if that
+ * error cannot happen to it.
+ */
 const BREAKDOWNS: Readonly<Record<string, (request: CapabilityCall) => Fault>> = {
   "answered with an error": (request) =>
     hasReplyCode(request) ? { reply: channelOf(request) === "http" ? SERVER_ERROR : FAILED_COMMAND } : undefined,
@@ -124,6 +130,7 @@ export const OUTAGE_SCENARIOS: Scenarios = {
 
     // Error replies are not tried: they show that the daemon listens, which may be all that `start` waits for.
     for (const [did, faultOf] of Object.entries({ "could not connect": noConnection, hung: (): Fault => "hang" })) {
+      // A check without a reply only connects, and so cannot hang.
       if (did === "hung" && check.reply === undefined) continue;
       const when = `\`${formatCall(check)}\` ${did}`;
       await expectFailedStart(context, when, (request) => (isCheck(request) ? faultOf(request) : undefined));

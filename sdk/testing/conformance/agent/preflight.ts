@@ -1,4 +1,6 @@
 // Scenarios that compare the result of `preflight` with what `start` does on the same machine.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import { isAgentError } from "../../../errors.ts";
 import { parsePreflightResult } from "../../../preflight-result.ts";
@@ -41,7 +43,10 @@ function isUnanswered(request: CapabilityCall): boolean {
   return name.startsWith("fs.") && (result === undefined || result === false);
 }
 
-/** Resolves with the requests of a `preflight` that is ready. */
+/**
+ * Expects `preflight` to be ready under a condition, and resolves with its requests. The rule is not checked if the
+ * result is unknown, or if the undisturbed fake world lacks something that `preflight` examines.
+ */
 async function expectReady({ enter }: ScenarioContext, condition: Condition, when = ""): Promise<CapabilityCall[]> {
   const agent = await enter();
   const result = await callUnder(agent, "preflight", condition);
@@ -58,6 +63,7 @@ async function expectReady({ enter }: ScenarioContext, condition: Condition, whe
   throw new Violation("preflight-says-ready", seen, requests.at(-1)?.trace, agent.sourceOf("preflight"));
 }
 
+/** The fault of a request on a node without the service's software. `daemon.check` reports a missing program. */
 function uninstalled(request: CapabilityCall): Fault {
   if (request.name !== "daemon.check") return withoutSoftware(request);
   if (withoutSoftware({ ...request, name: "daemon.start" }) === undefined) return undefined;

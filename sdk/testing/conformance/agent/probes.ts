@@ -1,4 +1,7 @@
 // Scenarios for `monitor` with unusual replies: missing software, a paused service and failing commands.
+//
+// ../harness.ts defines the kit's terms, such as `enter` and trial.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { AgentError, isAgentError } from "../../../errors.ts";
 import { argvOf, type CapabilityCall, channelOf, formatCall, programOf } from "../capability-call.ts";
@@ -45,6 +48,9 @@ const BASE_PROGRAMS = new Set(
 );
 export const BASE_FILES = /^\/(proc|sys|dev)\/|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname|os-release|machine-id)$/;
 
+/**
+ * The fault of a request on a node that has only the base system's files. A read of another yields undefined: missing.
+ */
 function withoutFiles(request: CapabilityCall): Fault {
   const isRead = /^fs\.(read|stat|list)/.test(request.name);
   return isRead && !BASE_FILES.test(String(request.args[0])) ? { instead: undefined } : undefined;

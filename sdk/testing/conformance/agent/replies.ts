@@ -1,5 +1,8 @@
 // Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that
 // is not open yet.
+//
+// ../harness.ts defines the kit's terms, such as `enter` and trial.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { type CapabilityCall, channelOf, formatCall, serverOf } from "../capability-call.ts";
 import { violation } from "../evidence.ts";
@@ -43,6 +46,7 @@ function lifeCycleOf({ enter }: ScenarioContext): LifeCycle {
  */
 async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<string>): Promise<void> {
   const stopped = (await (await context.enter()).call("monitor")).call.requests;
+  // If the server answers with 500 also while the service is stopped, the agent may rightly read that as stopped.
   const meansStopped = stopped.some(({ reply }) => reply?.code === SERVER_ERROR.code);
   const agent = await prepareFor(context, "stop");
   const hasDaemon = agent.harness.world.daemon() !== undefined;

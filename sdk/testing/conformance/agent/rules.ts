@@ -1,5 +1,7 @@
 // The conformance rules for resource agents that editions 2 and 3 have added. ../rules.ts has those of edition 1, and
 // report.ts explains editions (KitSetup).
+//
+// `law` is the requirement, and `why` its reason. ../finding.ts explains the other members.
 
 import type { KitRule } from "../finding.ts";
 

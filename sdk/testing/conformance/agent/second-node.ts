@@ -30,7 +30,7 @@ function nextNode(agent: AgentHarness): string {
 /**
  * Returns a test for the requests that go to shared servers; undefined if `start` makes none. A server on loopback
  * counts as local, unless the agent sends it the node's name or the setup describes a second node. It may then stand
- * for a remote server.
+ * for a remote server. A remote server that `start` does not use counts as shared.
  */
 async function sharingOf(context: ScenarioContext): Promise<((request: Request) => boolean) | undefined> {
   const agent = await context.enter();

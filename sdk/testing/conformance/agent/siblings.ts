@@ -3,6 +3,9 @@
 //
 // Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name,
 // and blames the agent only if the world distinguishes the two.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
@@ -101,7 +104,9 @@ async function startBoth(
   return (await starts(agent, sibling)) && (await agent.monitor()) === "running" ? { agent, sibling } : undefined;
 }
 
-/** Finds the capability call in `stop` that takes the sibling down. */
+/**
+ * Finds the capability call in `stop` that takes the sibling down, by cutting `stop` off after each request in turn.
+ */
 async function fatalRequest(context: ScenarioContext, params: ParameterValues): Promise<CapabilityCall | undefined> {
   const stopUntil = async (last: number): Promise<{ requests: readonly CapabilityCall[]; isDown: boolean }> => {
     const both = await startBoth(context, params);
@@ -155,6 +160,12 @@ async function idleStopKillsSibling({ enter }: ScenarioContext, params: Paramete
 const ADD_SIBLING =
   "Let the world keep a state for each name, and if the kit cannot derive a second instance, give its parameters as `sibling`. If a machine can run only one, set `sibling: false`.";
 
+/**
+ * Checks that `stop` leaves a sibling running. A kill by name that would hit both is always a violation. Otherwise both
+ * are started in one fake world, and one is stopped. If that ends the other too, a simple world may be the cause. So
+ * the agent is blamed only if the author has set up the sibling, or a control confirms it. Otherwise the rule is not
+ * checked.
+ */
 async function stopsNoOther(context: ScenarioContext): Promise<void> {
   if ((await context.enter()).setup.sibling === false) return;
 

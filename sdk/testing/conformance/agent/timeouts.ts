@@ -1,4 +1,7 @@
 // Scenarios in virtual time: an agent keeps its own timeouts, and its `stop` terminates a hung service.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
+// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { CallResult } from "../caller.ts";
 import {
@@ -23,20 +26,22 @@ import { operationsOf, prepareFor, type ScenarioContext, type Scenarios } from "
 /** As on the host: a daemon is killed after the grace period, or after this share of the remaining time. */
 const DEFAULT_GRACE_MS = 5_000;
 const GRACE_SHARE = 0.8;
+/** The default wait of `docker stop` and its like. */
 const ENGINE_GRACE_SECONDS = 10;
 
 const NO_CONNECTION = /refused|ECONN|(not|n't|unable to|failed to) (be reached|connect)|unreachable/i;
 const NO_OBJECT = /no such|not found|unknown/i;
+/** Matches an argument that makes a stop forceful, or that only tests a process (`kill -0`). */
 const FORCE = /^-(9|0)$|^9$|^-*(SIG)?KILL$|^--signal=(9|(SIG)?KILL)$|force|immediate|^--retry/i;
 const KILLERS = /^(kill|pkill|killall)$/;
+/** The command succeeds, and has no effect. */
 const IGNORED: Fault = { reply: { code: 0, text: "" } };
 
 /** Observations from `monitor` and `stop` of the healthy service. */
 interface Baseline {
   /** All requests of both calls, serialized. */
-  /** The requests that a hung service would leave unanswered, by `keyOf`, each with the fault that simulates this. */
   readonly usual: ReadonlySet<string>;
-  /** Faults for the requests that the service itself must serve, by `keyOf`. */
+  /** The requests that a hung service would leave unanswered, by `keyOf`, each with the fault that simulates this. */
   readonly served: ReadonlyMap<string, Fault>;
   readonly hasDaemon: boolean;
   readonly stop: readonly CapabilityCall[];
@@ -68,8 +73,11 @@ async function replay({ harness }: AgentHarness, request: CapabilityCall): Promi
 }
 
 /**
- * Whether only the running service answers this request. The request is replayed in a world where the service never
- * ran, and if that is inconclusive, in one where it runs.
+ * Whether only the running service answers this request. It is replayed in a world where the service never ran:
+ * - It succeeds: no.
+ * - It cannot connect: yes.
+ * - A command fails otherwise, or the error names a missing object: no, because something else has answered.
+ * - After any other error: yes, if it succeeds in a world where the service runs.
  */
 export async function needsService(context: ScenarioContext, request: CapabilityCall): Promise<boolean> {
   const errorText = await replay(await context.enter(), request);
@@ -90,6 +98,7 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
   const agent = await prepareFor(context, "stop");
   const { world } = agent.harness;
   const hasDaemon = world.daemon() !== undefined;
+  // A daemon `sleep` only marks the resource as started, and serves nothing.
   const isMarker = world.daemon()?.program === "sleep";
   const monitor = (await agent.call("monitor")).call.requests;
 

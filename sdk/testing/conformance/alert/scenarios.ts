@@ -1,4 +1,6 @@
 // Conformance scenarios for alert sinks. A sink may ignore an alert, so faults apply only to those that it sends.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and edition.
 
 import type { Alert, AlertSinkSpec } from "../../../alert.ts";
 import { createFakeWorld } from "../../fakes.ts";
@@ -97,7 +99,10 @@ const retry: Scenario = async (sink, alert) => {
   throw new Violation(UNDELIVERED, seen, sink.spec.deliver);
 };
 
-/** `examples`: the alerts of edition 1. `further`: those that edition 2 adds. */
+/**
+ * `examples`: the alerts of edition 1, which repeats and aborts only the first of them. `further`: the alerts that
+ * edition 2 adds. It also repeats and aborts all but that first one.
+ */
 export function sinkChecks(sink: Sink, examples: readonly Alert[], further: readonly Alert[]): Check[] {
   const accept = (alerts: readonly Alert[]) => async () => {
     for (const alert of alerts) await expectDelivery(sink, "takes-every-kind", sink.enter(), alert);

@@ -1,4 +1,6 @@
 // The scenario for `identity`, by which a node detects a target that belongs to another machine.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, evidence and `truth`.
 
 import { formatCall } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";

@@ -1,4 +1,8 @@
 // Scenarios for a driver that reads or switches the wrong outlet.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and `truth`.
+//
+// The victim and the bystander are the two machines of the fake device. Both are on at first.
 
 import { violation } from "../evidence.ts";
 import { mentions } from "../names.ts";
@@ -10,6 +14,7 @@ export const OUTLET_SCENARIOS = {
     const { victim, bystander, truth } = enter();
     // A target such as "1,2" is a machine with two power supplies. It keeps running if only one of them is off.
     const supplies = truth !== undefined && victim.includes(",") ? victim.split(",") : [];
+    // Each pair is the target that is read, and the other one that is switched off.
     const pairs = [[bystander, victim] as const, ...[bystander, ...supplies].map((other) => [victim, other] as const)];
 
     for (const [target, other] of pairs) {

@@ -1,6 +1,8 @@
 // Conformance scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and
 // similar names. The kit first learns the device's reply for "off" by switching off the test machine (the victim), and
 // never blames a driver for trusting that reply.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { CallResult } from "../caller.ts";
 import {
@@ -83,7 +85,8 @@ function fakeReportsOff(
       (channelOf(request) === "http" && reply.code >= 300)
     )
       return false;
-    // An empty list of running machines may equally mean "unknown".
+    // An empty success (exit code 0 or status 200) is an empty list of running machines, which may equally mean
+    // "unknown".
     if (reply.code % 200 === 0 && /^\W*$/.test(reply.text)) return false;
     const text = renamed(reply.text, unknownTarget, victim);
     return off.some((other) => other.reply?.code === reply.code && other.reply.text === text);
@@ -116,7 +119,7 @@ async function readUnknownTarget(device: DeviceHarness, unknownTarget: string): 
 
 /**
  * Renames the machine `other` to resemble `target`, and checks that the driver neither reads nor switches it in place
- * of `target`.
+ * of `target`. A control with an unrelated name comes first: if even that disturbs the reading, the check is skipped.
  */
 async function checkLookalike(enter: DeviceFactory, target: string, other: string): Promise<void> {
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);

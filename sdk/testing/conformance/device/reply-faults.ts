@@ -1,4 +1,6 @@
 // Scenarios that disturb each step of a conversation with the device in turn, over any channel.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
 
 import { isDeepStrictEqual } from "node:util";
 import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
@@ -10,6 +12,7 @@ import { type Injection, type Message, wasParsed } from "./conversation.ts";
 import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
 import { errorLines, formatReply, type Inventor, otherStates, unreadableReplies } from "./invented-replies.ts";
 
+/** One way to disturb a conversation (conversation.ts). */
 interface Trial {
   /** Completes "when the device ...". */
   readonly did: string;

@@ -1,4 +1,6 @@
 // Scenarios for the requests of a fence driver: forced power-off, logout after errors, and timeouts.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { CallResult } from "../caller.ts";
 import {
@@ -42,6 +44,10 @@ const CALLS = {
 const NAMES = ["power", "setPower"] as const;
 
 export const REQUEST_SCENARIOS = {
+  /**
+   * If `setPower` sends a graceful shutdown, the device acknowledges that and does nothing, as for a hung machine. The
+   * machine must go off all the same.
+   */
   async "cuts-the-power"(enter) {
     const usual = (await enter().set("off")).call.requests;
     const graceful = usual.find(

@@ -1,4 +1,8 @@
 // Conformance scenarios for fence devices, each in a new fake world. The main rule: "off" must have been observed.
+//
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence, `truth` and edition.
+//
+// The victim is the machine that a scenario switches. The bystander is a second machine, which must stay on.
 
 import { isAgentError } from "../../../errors.ts";
 import type { FenceDeviceSpec } from "../../../fence-device.ts";
@@ -39,6 +43,7 @@ const SWITCHING = {
 
     await device.set("off");
     await device.readPower();
+    // A new world, in which the victim is on, with the `ctx.state` of the world in which it was switched off.
     const other = enter(device.harness.state);
     const seen = await other.readPower();
     if (seen.power === "off")

@@ -1,5 +1,7 @@
 // Transport checks for ordering, the sender's buffer, malformed datagrams and TCP. observer.ts checks the invariants
 // that always apply.
+//
+// `recordEvidence` notes that a rule was really exercised. Otherwise it counts as not checked (../evidence.ts).
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
@@ -107,7 +109,10 @@ const FLOOD_DATAGRAMS = 8_192;
 const FLOOD_BYTES = 512;
 const MAX_BACKLOG_BYTES = 1024 * 1024;
 
-/** Sends one-byte datagrams from the first node until one arrives. */
+/**
+ * Sends datagrams from the first node until one arrives, at most `probes` times. Each is the single byte `mark`, which
+ * tells it from those of the check's earlier steps.
+ */
 async function reaches(
   { connection, arrivals, settle }: TransportHarness,
   to: string,

@@ -1,4 +1,5 @@
-// The conformance rules of transports.
+// The conformance rules of transports. `law` is the requirement, and `why` its reason. ../finding.ts explains the other
+// members.
 
 import type { KitRule } from "../finding.ts";
 import { DEFINITION_RULES } from "../rules.ts";
