@@ -1,5 +1,8 @@
 // Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records,
 // rechecks and diagnoses.
+//
+// A veto is an agent's refusal of a switchover or a stop. A shared record is a value in the CIB that the instances of
+// one resource share.
 
 import { randomUUID } from "node:crypto";
 import { given } from "../kernel/objects.ts";

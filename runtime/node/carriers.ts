@@ -183,9 +183,10 @@ export class Carriers {
    */
   #send(name: string, value: string | undefined, published: string | undefined): void {
     const sent = this.#sent.get(name);
-    const isSent = sent === undefined || sent.value === value;
-    if (isSent && value === published) this.#sent.delete(name);
-    else if (sent === undefined || !isSent || sent.over !== published) {
+    // True unless a different value has been sent, and may still be on its way.
+    const hasNoOtherUpdate = sent === undefined || sent.value === value;
+    if (hasNoOtherUpdate && value === published) this.#sent.delete(name);
+    else if (sent === undefined || !hasNoOtherUpdate || sent.over !== published) {
       this.#sent.set(name, { value, over: published });
       this.#deps.host.attribute(name, value ?? null);
     }

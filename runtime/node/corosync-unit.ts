@@ -47,6 +47,7 @@ async function putDropIn(path: string, text: string): Promise<void> {
   await writeFile(path, text, { mode: 0o644 });
 }
 
+/** Adds or removes the drop-in with the dependency on Corosync. Always removes the drop-in of `resumption`. */
 async function updateBinding(unit: string, isWanted: boolean): Promise<void> {
   const unwanted = [resumptionPath(unit), ...(isWanted ? [] : [bindingPath(unit)])];
   const hasUnwanted = (await Promise.all(unwanted.map(textAt))).some((text) => text !== undefined);
@@ -88,6 +89,7 @@ export async function resumeWithCorosync(config: Pick<NodeConfig, "transport">):
 
   try {
     const jobs = await systemctl("list-jobs", "--no-legend", "--full", COROSYNC_UNIT, unit, "shutdown.target");
+    // The columns of list-jobs are the id, the unit, the type and the state of a job.
     const hasJob = (name: string, type: string) =>
       jobs.split("\n").some((line) => line.trim().split(/\s+/).slice(1, 3).join(" ") === `${name} ${type}`);
     if (!hasJob(COROSYNC_UNIT, "stop") || !hasJob(unit, "stop") || hasJob("shutdown.target", "start")) return undefined;

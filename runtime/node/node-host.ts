@@ -66,7 +66,8 @@ export class NodeHost {
   readonly #suspends = new SuspendDetector();
   #stopping = false;
   #leaving = false;
-  #last: NodeEnd | undefined;
+  /** The end that the node machine has asked for, while the exit waits for the peers. */
+  #requestedEnd: NodeEnd | undefined;
   #exitTimer: NodeJS.Timeout | undefined;
   #ended = false;
   /** The exit code to use after a disk failure. */
@@ -449,6 +450,7 @@ export class NodeHost {
         this.#recorder.note(message.code, message.text, message.node);
         break;
       case "late":
+        // A peer's heartbeats are late, so idle agents are started in case it fails.
         void this.#deps.plugins.expectResources();
         break;
       case "hung":
@@ -461,7 +463,9 @@ export class NodeHost {
         this.#deps.log.write(message.line.level, message.line.text, { plugin: message.line.plugin });
         break;
       case "gone":
-        this.#end(this.#last ?? { code: EXIT.ok, text: "This node has left the cluster.", withServices: false });
+        this.#end(
+          this.#requestedEnd ?? { code: EXIT.ok, text: "This node has left the cluster.", withServices: false },
+        );
         break;
     }
   }
@@ -504,7 +508,7 @@ export class NodeHost {
   }: Extract<NodeEffect, { type: "exit" }>): void {
     this.#outbox.flush();
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices, isRemoved };
-    this.#last = end;
+    this.#requestedEnd = end;
     const waitMs = this.#leaving ? this.#deps.longestLeaveMs + LEAVE_MARGIN_MS : lingerMs;
     if (waitMs > 0) this.#exitTimer ??= setTimeout(() => this.#end(end), waitMs);
     else this.#end(end);

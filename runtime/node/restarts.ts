@@ -16,7 +16,7 @@ const FILE = "runs";
 
 /**
  * Notes the start of an incarnation, and later its clean stop. Returns the report of this restart; undefined if the log
- * cannot be written.
+ * cannot be written. `hasPrograms`: programs of an earlier process's unfinished operations may still run.
  */
 export function logRun(
   memory: BootMemory,

@@ -41,6 +41,7 @@ export function planSurvey(definition: Definition, cib: Element): SurveyPlan | u
   const service = serviceOf(definition);
   const added = pathsIn("compare-paths");
 
+  // A plugin can name its files itself. One that only observes, or only holds an address, has none.
   const mayDeclare = agentOf(resource).startsWith("ocf:systole:") && !traits.passive && traits.supplies !== "address";
   if (!mayDeclare && (dataCall ?? service ?? added[0]) === undefined) return undefined;
 
@@ -59,6 +60,7 @@ export function digestKey(clusterKey: Uint8Array, resource: string): string {
   return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole-file-digests", KEY_BYTES)).toString("hex");
 }
 
+/** The part of a list of files that shows whether another node has the same ones. It leaves out their contents. */
 function outline({ keyId, entries, identities = [] }: SurveyedFiles): string {
   const checked = entries.filter(({ kind }) => kind !== "unchecked");
   const devices = identities.filter(({ kind }) => kind === "device");

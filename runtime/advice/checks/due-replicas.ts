@@ -19,6 +19,7 @@ export function dueReplicas(cib: Element, status: ClusterStatus): Problem[] {
   const nowEpochSeconds = Math.floor(status.epochMs / 1_000);
   const { graph } = schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true });
   const actions = graph.synapses.map(({ action }) => action);
+  // A silent slot is a node from which a promotable resource has no agent report, although it has one elsewhere.
   return silentSlots(status)
     .filter(({ resource, node }) =>
       actions.some((action) => action.node === node && baseId(action.primitive?.id ?? "") === resource),

@@ -41,6 +41,7 @@ export function unprovenServices(cib: Element, status: ClusterStatus, moment: Mo
   );
   const nodes = status.nodes
     .filter(({ state, connection }) => state === "online" && connection?.bundle === undefined)
+    // "lasting": a temporary ban, such as that of a move, does not exclude the node.
     .map(({ name }) => ({ name, mayRun: runnableOn(cib, name, moment, "lasting") }));
 
   const unproven = status.resources.filter((resource) => {

@@ -67,7 +67,10 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
 }
 
-/** The problems of a node in standby or in maintenance. */
+/**
+ * The problems of a node in standby or in maintenance. `leftBehind` lists the modes that the configuration sets. Any
+ * other comes from a transient attribute.
+ */
 function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {
   const modes = [...(node.standby ? ["standby"] : []), ...(node.maintenance && !maintenance ? ["maintenance"] : [])];
   return modes.map((mode) => {

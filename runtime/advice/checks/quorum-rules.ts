@@ -17,6 +17,8 @@ export function quorumRuleProblems(cib: Element, isPairStuck: boolean, engine?: 
   const request = quorumRequestOf(cib);
   if (request === undefined) return [];
 
+  // `outdated`: the nodes that have yet to write the wanted rules to their files. `differing`: other nodes whose files
+  // have other rules.
   const { wanted, outdated, differing } = request;
   if (wanted !== undefined && isModeChanging(cib)) return [problem("quorum-changing", wanted.mode)];
 

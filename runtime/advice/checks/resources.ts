@@ -22,6 +22,11 @@ interface Primitive {
   readonly top: string;
 }
 
+/**
+ * The problems of all resources. There are none without quorum, because another partition may run them. A primitive
+ * with a failure gets a problem of its own. Those that are merely stopped are grouped by their likely cause, and those
+ * that planned work interrupts share one problem.
+ */
 export function resourceProblems(status: ClusterStatus): Problem[] {
   if (lacksQuorum(status)) return [];
 
@@ -130,6 +135,10 @@ function isBan({ count, threshold = 0 }: Failure): boolean {
   return count >= INFINITY || (threshold > 0 && count >= threshold);
 }
 
+/**
+ * Groups the stopped primitives into problems: one for those that await a probe, and one for the rest if they have a
+ * common cause. Otherwise each group or clone gets its own, unless there are more than MAX_SINGLE_STOPPED.
+ */
 function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Problem[] {
   const ids = (primitives: readonly Primitive[]) => primitives.map(({ resource }) => resource.id);
   const unprobed = all.filter(({ resource }) => resource.unprobedOn !== undefined);
@@ -153,6 +162,7 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
 
 /** What keeps all resources from starting, if anything. */
 function commonCause({ fencing, maintenance, leftBehind }: ClusterStatus): CommonCause | undefined {
+  // `leftBehind` lists the overrides that operators have left in force, such as a stop of the whole cluster.
   if (leftBehind.some(({ kind }) => kind === "stopped")) return "stopped";
   if (maintenance) return "maintenance";
   return fencing.enabled && fencing.devices === 0 ? "no-fence-device" : undefined;

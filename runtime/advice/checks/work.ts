@@ -1,4 +1,5 @@
-// Finds the problems of work in progress: a loop of transitions, rollouts, changes of the members, and patching.
+// Finds the problems of work in progress: a loop of transitions, rollouts (the replacement of a bundle's replicas),
+// changes of the members, `systole patch`, and new addresses of remote nodes.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { keptAddress, remoteNodes } from "../../model/cib/remote-nodes.ts";

@@ -80,6 +80,10 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   };
 }
 
+/**
+ * All faults that the snapshot and the prediction show. A fatal loss gets the general fault `failover-fails` only if a
+ * defect is its cause, and no specific fault names that defect.
+ */
 export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fault[]> {
   const ofQuorum = quorumFaults(snapshot);
   const faults = [
@@ -205,6 +209,7 @@ function failoverFaults(losses: readonly NodeLoss[]): Fault[] {
   });
 }
 
+/** The faults for a lack of capacity or of fit replicas after one loss, unless planned work is the cause. */
 function outageFaults({ node, effects, cause }: NodeLoss): Fault[] {
   if (cause === "planned") return [];
 

@@ -101,7 +101,8 @@ export function isStalledBy(replicated: Replicated, change: ServiceChange): bool
   const { count = 0, nodes = [] } = replicated.failover?.writeQuorum ?? {};
   if (count === 0 || isOutage(change) || replicated.replicas.length < count) return false;
 
-  // A replica that does not follow this primary may follow the next.
+  // Only the replicas in the write quorum confirm writes. After a promotion all count: a replica that does not follow
+  // this primary may follow the next.
   const counted = replicated.replicas.filter((node) => change.kind === "promoted" || nodes.includes(node));
   return replicasAfter(replicated, change, counted) < count;
 }

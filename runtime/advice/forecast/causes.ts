@@ -1,6 +1,9 @@
 // Tells why the loss of a node is not survived, by predicting it again in two idealized copies of the cluster
 // (ideal-cib.ts). If it fails even without defects and without planned work, the configuration is the cause. If it
 // fails without defects, but only while the planned work lasts, that work is the cause. Otherwise a defect is.
+//
+// A defect is anything that has gone wrong, such as a failed resource or an offline node. Planned work is standby,
+// maintenance or a move. See "The cause of a failure" in docs/internals/forecast.md.
 
 import { runTransition } from "../../formats/simulate/run-transition.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -57,7 +60,10 @@ export class Causes {
   }
 }
 
-/** The ids of the services that run only on a replica, and for which the changes leave none with a promotion score. */
+/**
+ * The ids of the services that must be colocated with an unpromoted replica, and for which the changes leave no fit
+ * one. A replica is fit if it has a promotion score that is not negative.
+ */
 export function withoutReplica({ colocations, nodes }: Cluster, changes: readonly ServiceChange[]): string[] {
   const isFit = (id: string, name: string): boolean => {
     const score = nodes.find((node) => node.name === name)?.attributes.get(`master-${id}`);
@@ -175,6 +181,7 @@ class IdealCluster {
 function idealReport({ standing, arbiter, ...report }: JoinedReport, present: readonly NamedNode[]): JoinedReport {
   const { members, backendVotes } = standing.view;
   const returning = present.filter(({ id }) => !members.some((member) => member.id === id));
+  // A returning member is modelled as a copy of the first member, with its own id.
   const joined = members.slice(0, 1).flatMap((member) => returning.map(({ id }) => ({ ...member, id })));
   const view = {
     ...standing.view,

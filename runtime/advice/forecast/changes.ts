@@ -111,8 +111,10 @@ function followRole(
 }
 
 /**
- * Names the change of a service, or returns undefined if there is none. For a service with a primary, a change of the
- * promoted role takes precedence.
+ * Names the change of a service, or returns undefined if there is none. The main role is the promoted one if the
+ * service has a primary, and else running at all. A service that ends without an instance in its main role is `down` or
+ * `unpromoted`. Otherwise the change of the main role is reported. If the primary is untouched, that of the replicas
+ * is.
  */
 function classify(service: Service, running: RoleHistory, promoted: RoleHistory): ServiceChange | undefined {
   const isPromoted = promoted.before.size > 0;

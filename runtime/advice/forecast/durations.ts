@@ -88,8 +88,9 @@ export class Durations {
   }
 
   /**
-   * How long a fence takes with the present delay. A recorded fence includes the delay that applied to it. If it was
-   * shorter than the present delay, it cannot have included that, so the delay is added.
+   * How long a fence takes with the delay that is configured now. A recorded duration includes the delay of its time,
+   * so the present delay is normally not added. It is added if the duration is not a recorded one, or is too short to
+   * have included it. `level`: the devices that would fence the node.
    */
   fence(node: string, level: readonly FenceDevice[], delay: FenceDelay): Duration {
     const { durationMs, source } = this.#pastFence(node, level);
@@ -125,6 +126,7 @@ export class Durations {
     return recentOf(this.#candidates(resource, operation)).length;
   }
 
+  /** The sources of samples for an operation, best first: the event history, then the last run in the CIB. */
   #candidates(resource: string, operation: string): (readonly number[] | undefined)[] {
     const id = baseId(resource);
     return [`${operation}-done ${id}`, `last-${operation} ${id}`].map((key) => this.#samples.get(key));

@@ -1,5 +1,8 @@
 // Simulates the failover after the loss of one node with the real scheduler: it plans, applies the plan to a copy of
 // the CIB, and plans again until nothing is left to do.
+//
+// A start fails in the simulation if its preflight check has failed on that node. Such starts are `unready`, and those
+// of unknown outcome are `unverified` (starts.ts). See docs/internals/forecast.md.
 
 import assert from "node:assert/strict";
 import { runTransition } from "../../formats/simulate/run-transition.ts";
@@ -78,6 +81,15 @@ export function canAct({ standing, needsFence }: Survivors, fencing: FencingCode
   return standing.quorate && (fencing === "ready" || (fencing === "disabled" && !needsFence));
 }
 
+/**
+ * Plans and executes transitions until one of these holds:
+ * - The survivors may not start services. Only the first plan is run then.
+ * - Nothing is down, and the last plan has run no operation, or MAX_PLANS is reached.
+ * - A service is down or a start has failed, and planning makes no progress or reaches that limit. The scheduler's
+ *   reasons from the last plan are returned as `explained`.
+ *
+ * Each plan with a failed start raises the limit by one, up to MAX_RETRIES, so that the service can try its next node.
+ */
 export function* playFailover(situation: Situation, loss: Loss): Steps<Failover> {
   const { services, durations } = situation;
   const { node, survivors, canRecover } = loss;
@@ -202,6 +214,7 @@ function cibAfterLoss(situation: Situation, { node, survivors: { standing }, age
   const { leanCib, cluster } = situation;
   const { id, name, remote } = node;
   const cib = remote === undefined ? leanCib : cibAfterRemoteLoss(leanCib, cluster, remote, scheduleOptions(situation));
+  // The two undefined arguments: no incarnation of the node is confirmed off, and no earlier one awaits a fence.
   const departure = id === undefined ? [] : nodeStateUpdate(cib, { id, name }, standing, undefined, undefined).edits;
 
   const edited = applyEdits(cib, [...departure, ...agentEdits]);
@@ -264,6 +277,7 @@ function fenceDelay(
   [device]: readonly FenceDevice[],
 ): FenceDelay {
   const { cib, nodes, quorum, standing, detectionTimeoutMs } = report;
+  // The timeout of the fence, here 0, does not affect its delay. `isDecided`: priorities decide a fence race.
   const { target, delayMs, isDecided } = fenceOrderOf(action, 0, cib);
   if (device === undefined) return { leastMs: delayMs, meanMs: delayMs };
 
@@ -272,6 +286,7 @@ function fenceDelay(
   const isKnown = isRace && detectionTimeoutMs !== undefined;
   const delays = isKnown ? settledDelays({ cib, nodes, detectionTimeoutMs }, standing.view) : undefined;
   const raceMs = node.id === undefined ? 0 : raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
+  // `share` stands in for the random number of a random delay: 0 gives the least delay, and 0.5 the mean.
   const at = (share: number): number => delayMs + (raceMs > 0 ? raceMs : deviceDelayMs(device, target, () => share));
   return { leastMs: at(0), meanMs: at(0.5) };
 }

@@ -63,6 +63,10 @@ function outageRisks(cib: Element, levels: Levels): Remark[] {
   return outage === undefined ? [] : [{ code: outage.code, text: outage.text }];
 }
 
+/**
+ * Warns if two nodes can power each other off in a partition: the head start that the delays give one of them is
+ * shorter than the time that a fence takes.
+ */
 function raceRisks({ report, moment }: QuorumInput): Remark[] {
   // Corosync's detection timeout is not reported.
   const { cib, nodes, quorum, detectionTimeoutMs = 0 } = report;

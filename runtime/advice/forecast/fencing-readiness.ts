@@ -65,6 +65,13 @@ function targetsOf({ nodes, cib }: Pick<StatusReport, "nodes" | "cib">): LostNod
   return [...nodes, ...remotes.map((remote) => ({ name: remote.name, remote }))];
 }
 
+/**
+ * The verdict for one node is the first that applies:
+ * - `not ready`: the devices would not fence it, or the other nodes would lack the quorum to do so.
+ * - `at risk`: a reading has failed, says "off" for a running node, or is of another machine.
+ * - `unknown`: a reading is missing, or the fence depends on something that was not verified.
+ * - Else `ready`.
+ */
 function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: LostNode): NodeReadiness {
   const { board } = input;
   const survivors = survivorsOf(input, node);

@@ -19,7 +19,7 @@ import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Surviv
 import type { FencingCode, FencingOutlook, Remark } from "./types.ts";
 
 export interface FenceInput extends QuorumInput {
-  /** What the devices have just read. Without it, only the configuration is judged. */
+  /** The power states that the members have just read through the devices. If absent, only the configuration counts. */
   readonly board?: ApiResult<"fencing"> | undefined;
 }
 
@@ -137,7 +137,13 @@ function isCutOff({ report, board }: FenceInput, device: string, node: string | 
   return status?.readings.some(({ power }) => power === "off") === true;
 }
 
-/** Judges one device by the readings of the node that would call it. An empty result means that it works. */
+/**
+ * Judges one device by the power readings of its caller, the node that would use it for the fence. That is the first of
+ * `callers` that may call it. With `isRetry`, a caller whose reading has not failed is preferred.
+ *
+ * A `failure` rules out the device's fencing level. A `doubt` makes the verdict `unknown`, and a `warning` does not
+ * change it. An empty result means that the device works.
+ */
 function checkDevice(
   input: FenceInput,
   device: FenceDevice,
@@ -149,6 +155,7 @@ function checkDevice(
   const { id } = device;
 
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
+  // The fencer distrusts a device that has reported a running node as off.
   const distrust = distrustByText(problems, id);
   if (distrust !== undefined) return { failure: distrust };
 

@@ -1,4 +1,9 @@
-// Predicts the outcome of the loss of each node from one snapshot of the cluster. Does no I/O.
+// Predicts the outcome of the loss of each node from one snapshot of the cluster. Does no I/O. See
+// docs/internals/forecast.md.
+//
+// The verdict for a loss is `fails` if the other nodes could not act, a running service would stay down, or the cluster
+// is impaired already. It is `unknown` if there is only a doubt: something that the recovery depends on was not
+// verified. A service that by design has no other node is "pinned", and does not count.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -181,6 +186,10 @@ function isDown({ wanted, running, promoted }: Service): boolean {
   return wanted !== "stopped" && (wanted === "promoted" ? promoted : running).size === 0;
 }
 
+/**
+ * Simulates one loss (failover.ts), and drops the changes that would happen without it. Then it finds the cause of each
+ * outage (causes.ts). The loss is survived if no cause remains, and only then are the doubts collected.
+ */
 function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const { report, replicated } = baseline;
   const survivors = survivorsOf(baseline, node);
@@ -360,6 +369,7 @@ function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
     : undefined;
 }
 
+/** The reason for an outage if the other nodes cannot act: they lack quorum, or cannot fence the lost node. */
 function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Remark {
   if (quorum === "kept") return { code: "not-fenced", text: `${lost} cannot be fenced` };
   return { code: "no-quorum", text: quorum === "last-node" ? "no node is left" : "the other nodes have no quorum" };
@@ -406,6 +416,7 @@ function notesOf({ report, board, isBusy, cluster }: Baseline): Remark[] {
       code: "devices-unread",
       text: "The fence devices were not read, so only their configuration counts.",
     });
+  // BLOT replaces a value that is redacted for this user.
   const hidden = new Set(
     cluster.nodes.flatMap(({ attributes }) =>
       [...attributes].filter(([, value]) => value === BLOT).map(([name]) => name),

@@ -1,5 +1,5 @@
-// The sentences that say what the readiness verdict rests on: comparisons of files, and successful drills ("proofs").
-// The status, `what-if`, `doctor` and the console share them.
+// The sentences that say what the readiness verdict rests on: comparisons of files, and proofs. A proof is a successful
+// drill, a test move of a service to a standby. The status, `what-if`, `doctor` and the console share these sentences.
 
 import { groupBy } from "../../kernel/objects.ts";
 import type { StyledText } from "../../model/status/format.ts";
@@ -7,7 +7,7 @@ import type { Evidence } from "../../model/status/readiness-schema.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 
 const MAX_NAMES = 8;
-/** For the proofs, and for the differences. */
+/** The most lines that are shown of the proofs, and again of the differences. */
 const MAX_LINES = 6;
 const AGE_UNITS = [
   ["day", 86_400_000],

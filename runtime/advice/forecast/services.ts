@@ -28,6 +28,7 @@ export function readServices({ instances, distrusted }: Cluster): Services {
     const { primitive, active } = instance;
     if (primitive.isFenceDevice || primitive.connectsTo !== undefined || instance.removed) continue;
 
+    // A pool is the set of instances of a clone. Each instance of a unique clone is a service of its own.
     const id = instance.service.pool?.unique === true ? instance.id : primitive.id;
     const service: Service = services.get(id) ?? {
       id,
@@ -38,7 +39,8 @@ export function readServices({ instances, distrusted }: Cluster): Services {
     services.set(id, service);
 
     for (const { node, role, failed, isAssumed } of active) {
-      // A node that has left its services running is unclean only to the scheduler.
+      // Nothing counts as running on a node that has to be fenced (`distrusted`). The exception is a node in
+      // maintenance: it may have stopped and left its services running, and is then unclean only to the scheduler.
       if (distrusted.has(node) && !node.maintenance) continue;
       if (failed !== undefined && failed.recovery !== "ignore") continue;
       service.running.add(node.name);

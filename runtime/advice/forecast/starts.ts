@@ -47,7 +47,16 @@ function isProven(cib: Element, moment: Moment, primitive: string, node: string)
   return proofs.some((proof) => proof.resource === baseId(primitive) && proof.node === node);
 }
 
-/** Undefined for a start that is ready, for an unverified one that a drill has proven, and for any other action. */
+/**
+ * Judges one action of a failover. The first case that applies decides:
+ * - A start whose preflight check has failed is `not-ready`.
+ * - It is `unknown` if the node may lack its watchdog lease, or the service's monitor cannot tell its state.
+ * - A passed check means no risk, unless the running instance would not start again. That is `not-ready` too.
+ * - Without a conclusive check, a successful drill (a test move to that node) means no risk.
+ * - Else the start is `unchecked` if only a start could tell, and `unknown` otherwise.
+ *
+ * Undefined if there is no risk, and for any action but a start.
+ */
 export function startRisk(
   cib: Element,
   moment: Moment,
@@ -62,8 +71,8 @@ export function startRisk(
   if ((running?.size ?? 0) === 0) return undefined;
 
   const result = preflightOf(cib, primitive.id, node, moment);
-  const blindness = unknownOn && `Its monitor cannot tell on ${unknownOn}, and so may confirm no start.`;
-  const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? blindness);
+  const monitorDoubt = unknownOn && `Its monitor cannot tell on ${unknownOn}, and so may confirm no start.`;
+  const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? monitorDoubt);
   if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
 
   // `ready` with a reason means that the instance runs there, but would not start again.

@@ -55,7 +55,11 @@ export function membersOf({ nodes, standing }: JoinedReport): NamedNode[] {
   return nodes.filter(({ id }) => standing.view.members.some((member) => member.id === id));
 }
 
-/** `alsoGone`: members that leave as well. */
+/**
+ * Counts the votes without the lost node, and without the members in `alsoGone`. The arbiter counts unless it is known
+ * to be unreachable from the coordinator of the remaining nodes. If that is not known either way, a quorum that needs
+ * the arbiter comes with a doubt.
+ */
 export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readonly NamedNode[] = []): Survivors {
   const { report, moment, observations } = input;
   const before = report.standing;

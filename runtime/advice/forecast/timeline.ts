@@ -29,6 +29,7 @@ export interface Execution {
 
 interface Waiting {
   readonly synapse: Synapse;
+  /** The step of the action, without its start time. */
   readonly part: ReturnType<Execution["stepOf"]>;
   readonly followers: Waiting[];
   inputsLeft: number;
@@ -60,6 +61,8 @@ export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }
     } = next;
     if (!canRun(action)) continue;
 
+    // An action that was taken from `competing` is an operation. If all slots are in use, it waits for the first to
+    // end.
     const needsSlot = arrived === undefined;
     const previous = needsSlot && slots.length >= limit ? takeEarliest(slots, ({ endMs }) => endMs) : origin;
     const after = previous.endMs > next.after.endMs ? previous : next.after;

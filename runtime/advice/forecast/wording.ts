@@ -32,6 +32,10 @@ export function effectText({ kind, from, to, running }: ServiceChange, lost: str
   return texts[kind];
 }
 
+/**
+ * The outcome of one loss. `blockage` names a failing fence of another node, for which every start waits.
+ * `withoutPrimary`: the services that lack a primary even before the loss.
+ */
 export function lossSummary(
   { quorum, fencing, effects }: Pick<NodeLoss, "quorum" | "fencing" | "effects">,
   canRecover: boolean,

@@ -37,7 +37,8 @@ interface Metric {
 }
 
 /**
- * Without `record`, the metrics of availability have no samples. `assessed` is the last assessment, even if outdated.
+ * Renders all metrics. Without the availability `record`, its metrics have no samples. `assessed` is the last readiness
+ * assessment, even if it is outdated.
  */
 export function* metricSteps(
   report: StatusReport,

@@ -1,6 +1,9 @@
 // Compares the files of a service between the node where it is active and each standby. This file chooses the nodes and
 // the files, and leaves out the storage that moves with the service. file-differences.ts compares the lists. See
 // docs/operate/compare.md.
+//
+// A list has `entries`, and `extras` such as special files. A comparison has `limits` if it is incomplete. A difference
+// is a `fault` if it may break a failover (docs/internals/comparison.md).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -110,7 +113,7 @@ export class Comparisons {
    * The active nodes whose files are known to work. A node on which the instance would not start again is left out,
    * unless that is true of all.
    */
-  #provenNodes(resource: ConfiguredResource): string[] {
+  #workingNodes(resource: ConfiguredResource): string[] {
     const active = this.activeNodes(resource);
     const proven = active.filter((node) => {
       const { state, reason } = preflightOf(this.#cib, resource.id, node, this.#moment);
@@ -130,7 +133,7 @@ export class Comparisons {
 
     // Among the instances of a clone, the most complete one is the reference.
     const present = ({ entries }: FileList): number => entries.filter(({ state }) => state === "present").length;
-    const [active] = this.#provenNodes(resource)
+    const [active] = this.#workingNodes(resource)
       .flatMap((node) => this.#listOf(resource, node) ?? [])
       .sort((first, second) => present(second) - present(first));
     if (active === undefined) return [];
@@ -142,6 +145,7 @@ export class Comparisons {
       .map((standby) => ({ resource: id, active: active.node, standby, ...this.#compare(resource, active, standby) }));
   }
 
+  /** Compares the list of the active node with that of the standby `node`, without the ignored and the moving files. */
   #compare(resource: ConfiguredResource, active: FileList, node: string) {
     const notCompared = (reason: string) => ({ paths: 0, differences: [], limits: [reason] });
     const targets = [active.node, node].map((name) => this.#targetsOn(name).get(resource.id));
@@ -166,6 +170,8 @@ export class Comparisons {
 
     const limits = [...limitsOf(here, there), ...identities.limits];
     if (this.#isRenewalLate) limits.push(LATE_RENEWAL);
+    // A configuration file that moves with the service is unreadable on the standby, which so cannot list the files
+    // that it names. Their absence from that list is then no difference.
     const hidden = moving.find(({ kind }) => kind === "configuration");
     if (hidden !== undefined)
       limits.push(`${node} cannot see what ${hidden.path} refers to: it moves with the service.`);
@@ -174,7 +180,7 @@ export class Comparisons {
     const differences = fileDifferences(here, there, {
       accepted: declaredPaths(resource, COMPARE_ACCEPT),
       declared: declaredPaths(resource, COMPARE_PATHS),
-      isSymmetric: this.#provenNodes(resource).includes(node),
+      isSymmetric: this.#workingNodes(resource).includes(node),
       mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
     });
     return {

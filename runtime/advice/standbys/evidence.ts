@@ -1,4 +1,6 @@
-// Collects what a verdict rests on besides the preflight checks: the comparisons of files, and the results of drills.
+// Collects what the readiness verdict rests on besides the preflight checks: the comparisons of files, and the results
+// of drills. A drill is a test move of a service to a standby, and a proof is a successful one. `standingResults` are
+// the results of drills that still hold.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";

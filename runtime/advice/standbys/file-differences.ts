@@ -1,6 +1,10 @@
 // Compares the file lists that two nodes have made for one resource. A file is "named" if a declaration or a
-// configuration refers to it, and was not just found in a directory. Only a named file can be a fault. See
-// docs/operate/compare.md.
+// configuration refers to it, and was not just found in a directory. Only a named file can be a fault, a difference
+// that may break a failover: any directory collects copies and logs. docs/internals/comparison.md has the rules and
+// their reasons.
+//
+// A directory with too many files to list has a `summary`, which counts them. The `extras` of a list are further
+// findings, such as special files. A list of release 0.3.0 has none.
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import {
@@ -130,6 +134,7 @@ function compareLists(active: FileList, standby: FileList, rules: ComparisonRule
   );
   const isNeeded = (path: string): boolean => !isOtherVersion || !isAnyWithin([path], PACKAGE_DIRECTORIES);
 
+  // `forward` is for the files that the standby lacks, and `backward` for those that the active node lacks.
   const forward = { isNeeded, mayUseOthers, declared: rules.declared };
   const backward = { ...forward, isNeeded: (path: string) => rules.isSymmetric && isNeeded(path) };
 
@@ -220,7 +225,10 @@ function hasGap(source: FileList, target: FileList): boolean {
   return isCut || target.entries.length >= MAX_SURVEYED_FILES;
 }
 
-/** What `source` has, and `target` lists without having it. */
+/**
+ * The files that `source` has, and that `target` lists as missing, unreadable or empty. A summarized directory counts
+ * if it has fewer files on `target`.
+ */
 function defectiveFiles(source: FileList, target: FileList, { isNeeded }: Needs): FileDifference[] {
   const { node } = target;
   const others = byPath(target);
@@ -248,7 +256,14 @@ function defectiveFiles(source: FileList, target: FileList, { isNeeded }: Needs)
   });
 }
 
-/** What `source` has and `target` lacks. */
+/**
+ * What `source` has and `target` lacks: the defective files, and those that the list of `target` does not mention.
+ *
+ * An unmentioned named file counts as missing, because equal configurations lead to the same files. For example,
+ * `conf.d/*.conf` cannot name a file that is gone. If the nodes may use different files (`mayUseOthers`), it is only
+ * `unused`, unless `target` is known to want it, or it is content in a directory that `target` lists. Nothing is
+ * concluded from a list that is cut short.
+ */
 function absentFiles(source: FileList, target: FileList, needs: Needs): FileDifference[] {
   const { node } = target;
   const others = byPath(target);
@@ -267,6 +282,7 @@ function absentFiles(source: FileList, target: FileList, needs: Needs): FileDiff
   ].map(({ path }) => path);
   const directories = target.entries.filter(({ isDirectory }) => isDirectory);
   const unlisted = unlistedFiles(source, target).flatMap(({ path, kind, isUnnamed, isInferred }) => {
+    // `isInferred`: release 0.3.0, whose lists have no extras, would not find this file.
     if (isAnyWithin([path], covering) || (isInferred && target.extras === undefined)) return [];
     if (isUnnamed) return absence(node, path, "missing", false);
 

@@ -1,5 +1,8 @@
 // Compares what the names in a resource stand for on two nodes: its user, its images and its device. See
 // docs/operate/compare.md.
+//
+// Another uid or file system is a fault, which may break a failover, if data that moves with the service depends on it.
+// Another image or group is only a difference. `limits` say what could not be compared.
 
 import type { NamedIdentity } from "../../model/records/preflight/survey.ts";
 import type { FileDifference, FileList } from "./file-differences.ts";

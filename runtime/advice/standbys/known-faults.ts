@@ -1,4 +1,5 @@
-// What is known to be wrong with one resource on one node, for commands that are about to rely on that node.
+// Lists the faults of one resource on one node: what is known to endanger a failover to that node. For commands that
+// are about to move the resource there.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

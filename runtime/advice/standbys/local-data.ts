@@ -131,7 +131,11 @@ export class LocalData {
     return this.#runnableOn(node)(resource);
   }
 
-  /** Whether the storage of one path would be on the next node of the resource, as far as this node can tell. */
+  /**
+   * Whether the storage of one path would be on the next node of the resource, as far as this node can tell. The
+   * nearest file system resource above the path decides: the data moves if the resource is tied to it. Without one, the
+   * kind of storage that the survey has found decides.
+   */
   reach(
     resource: ConfiguredResource,
     node: string,
@@ -181,6 +185,7 @@ export class LocalData {
     return survey !== undefined && Check(surveySchema, survey) ? survey : undefined;
   }
 
+  /** What the resource's agent declares that it provides to others, such as a mount or a device. Else undefined. */
   #supplyOf(resource: ConfiguredResource) {
     return traitsOf(agentOf(resource), this.#cib).supplies;
   }
@@ -217,7 +222,12 @@ export class LocalData {
       : commandLine("constraint", "add", mount.id, "before", id);
   }
 
-  /** The reach of one path between two nodes. `others`: what the target has surveyed. */
+  /**
+   * The reach of one path between two nodes. `others`: what the target has surveyed.
+   *
+   * Storage with the same identity on both nodes is shared. Otherwise the path is local if it is so on either node.
+   * Local or unknown storage still counts as moving if a resource that the service runs with may bring it along.
+   */
   #reachOfMove(
     resource: ConfiguredResource,
     source: string,
@@ -245,6 +255,10 @@ export class LocalData {
     return isExtraMount && supplied.includes(undefined) ? "moves" : "local";
   }
 
+  /**
+   * The worst risk among the data paths that `local-paths` does not excuse: a file system that is not tied to the
+   * service, then local storage, then storage of unknown kind, then a survey that is missing.
+   */
   #riskOfMove(resource: ConfiguredResource, source: string, target: string): DataRisk | undefined {
     const { id } = resource;
     const declared = declaredPaths(resource, LOCAL_PATHS);

@@ -30,6 +30,10 @@ export function healthOf(status: ClusterStatus, states: States, problems: readon
   return { ...verdict(status, problems), problems: problems.length, resources, evidence };
 }
 
+/**
+ * The headline is the first that applies: a critical problem, maintenance, any other problem, a restriction that an
+ * operator has left in force (other than a move), or a loss of a node that would not be survived.
+ */
 function verdict(status: ClusterStatus, [worst]: readonly Problem[]): Pick<Health, "tone" | "headline"> {
   if (worst?.level === 2) return { tone: "bad", headline: worst.title };
   if (status.maintenance) return { tone: "warn", headline: "Maintenance: nothing is started, stopped or monitored" };

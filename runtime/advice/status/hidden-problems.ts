@@ -11,6 +11,10 @@ import { resourceProblems } from "../checks/resources.ts";
 import { bySeverity, distinct, merged, newIn, problemLine } from "../problem.ts";
 import { faultProblem, problem } from "../table.ts";
 
+/**
+ * `whole` is the unfiltered status, and `shown` what the user gets. A visible resource gets `details-hidden` if its
+ * worst problem in `whole` is more severe than its worst in `shown`, so that a check does not call it healthy.
+ */
 export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, privileges: Privileges): Steps<Problem[]> {
   // A connection has the name of its node, and its problems are those of the node.
   const services = shown.resources.flatMap(withMembers).filter((resource) => !isConnection(resource));
@@ -21,6 +25,7 @@ export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, priv
     const visible = shownById.get(resource.id);
     const worst = visible && worstProblem(whole, resource);
     if (visible === undefined || worst === undefined) return [];
+    // The user may not read this group or clone, only some members of it.
     if (privileges.seesOnlyMembers(resource)) return resource.members.flatMap(lostProblems);
 
     const isLost = worst.level > (worstProblem(shown, visible)?.level ?? 0);

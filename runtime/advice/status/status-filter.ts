@@ -89,7 +89,10 @@ class StatusFilter {
     return this.#visibleResources.has(baseId(instance));
   }
 
-  /** Whether the user may get a text about the resource, although it is not in the user's view. */
+  /**
+   * Whether the user may get a text about the resource, although that text is not in the user's view. The user must see
+   * the resource and have no ACL that denies anything, and the text must name nothing hidden.
+   */
   tells(resource: string, text: string): boolean {
     return !this.#privileges.hasDenial && this.#privileges.sees(resource) && this.#isQuotable(text);
   }
@@ -100,6 +103,7 @@ class StatusFilter {
 
     const { reason, connection, leftRunning, restartedUnclean, waitingFence, unfenceable, fenceAdvice, ...readable } =
       visible;
+    // The reason why the node cannot be fenced is shown only if the user's view leads to the same reason.
     const knowsFencing = unfenceable === node.unfenceable;
     return {
       ...readable,

@@ -74,6 +74,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   ];
 
   const status = yield* examinedStatus(report.cib, report.standing, extras, ofNode);
+  // The faults of the readiness assessment are added as texts, unless the status has the same problem already.
   const isReported = ({ code }: Fault) =>
     code === DISK_LOW || status.reportedProblems?.some((found) => found.code === code);
   const faults = report.readiness?.faults.filter((fault) => !isReported(fault)) ?? [];

@@ -1,4 +1,5 @@
-// The problems of fencing.
+// The problems of fencing, as rows of the problem table (row.ts). In a `describe`, `held` lists the resources that
+// cannot be recovered until the node is fenced, and `gap` says why no device can fence it.
 
 import { commandLine } from "../../model/command-line.ts";
 import { NO_FENCE_DEVICE, named, sentence } from "../../model/status/format.ts";

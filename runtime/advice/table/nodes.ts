@@ -1,4 +1,5 @@
-// The problems of members, remote nodes and guest nodes.
+// The problems of members, remote nodes and guest nodes, as rows of the problem table (row.ts). In a `describe`, `held`
+// lists the resources that may run on the node, and so cannot start elsewhere.
 
 import { commandLine } from "../../model/command-line.ts";
 import { leftRunningText, named, pendingWord, sentence } from "../../model/status/format.ts";

@@ -15,6 +15,10 @@ export function introduction(announcement: Announcement, sender: NodeId, receive
   return { ...announcement, nodes: announcement.nodes.filter(({ id }) => id === sender || id === receiver) };
 }
 
+/**
+ * One piece for each node. `of` is the number of pieces, and `pending` the further addresses of that node. The era and
+ * the version rank the list against others (docs/internals/roster.md).
+ */
 export function splitAnnouncement(announcement: Announcement, incarnation: number): Configured[] {
   const { nodes, version, era, otherLinks, generations } = announcement;
   return nodes.map((node, index) => {

@@ -61,6 +61,7 @@ export interface NodeConfig {
   readonly transport: { readonly name: string; readonly parameters: Readonly<Record<string, unknown>> };
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
+  /** A main thread that is silent for this long counts as hung, and the node stops sending heartbeats. */
   readonly mainSilenceMs: number;
   readonly persistTimeoutMs: number;
   /**
@@ -79,6 +80,7 @@ export interface NodeConfig {
   readonly dropInDirectory: string;
   /** Directories whose programs an alert may name. Default: Pacemaker's. */
   readonly alertFolders: readonly string[];
+  /** The directories of fence agents. */
   readonly fenceFolders: readonly string[];
   /** The directories of OCF agents. Each has one subdirectory for each provider. */
   readonly agentFolders: readonly string[];

@@ -1,5 +1,7 @@
 // Key files during a key rotation. A second file lies beside the current key, so that a node that restarts midway can
 // still decrypt traffic from peers that are a step ahead or behind.
+//
+// A rotation calls `learn`, `use` and `forget`, in that order. `drop` undoes `learn`.
 
 import { existsSync, linkSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";

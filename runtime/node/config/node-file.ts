@@ -63,6 +63,7 @@ export function withQuorum(text: string, rules: QuorumRules, arbiter: ArbiterSet
 export function withReachableVotes(text: string, file: string, nodes: NodeList): string {
   const { expectedVotes = 0, ...section } = parseConfigFile(text, file).quorum ?? {};
   const votes = nodes.reduce((sum, node) => sum + votesOf(node), 0);
+  // A majority needs more than half of the expected votes. With `twoNode`, all expected votes must exist.
   const isReachable = section.twoNode ? expectedVotes <= votes : expectedVotes < 2 * votes;
   return isReachable ? text : replaced(text, "quorum", () => inlineJson(section));
 }

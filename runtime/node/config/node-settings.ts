@@ -1,5 +1,8 @@
 // Applies the orders of the roster service (services/roster/) to the configuration file, the key files and the
 // transport, and reports the resulting state. Also runs the steps that other nodes request directly.
+//
+// The roster is the list of nodes that the cluster has agreed on. The file may lag behind it
+// (docs/internals/roster.md).
 
 import { chmodSync, statSync } from "node:fs";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -98,6 +101,9 @@ export class NodeSettings {
     return step.what === "addresses" ? this.#checkAddresses(nodes) : this.#enqueue(() => this.#checkNodes(nodes));
   }
 
+  /**
+   * The step `write` changes the quorum rules in the file. The other step only checks that this node could use them.
+   */
   async #runQuorumStep({ step, rules, arbiter }: Extract<SettingsStep, { what: "quorum" }>): Promise<FailureReason> {
     const { config, plugins } = this.#deps;
     if (step === "write") {
@@ -198,6 +204,7 @@ export class NodeSettings {
     const written = withNodesAndMetrics(text, file, list);
 
     const { metrics } = parseConfig(written, file);
+    // `#file` gets only these entries, because manual edits of the others take effect at the next start.
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
     writeFileAtomic(file, written, { preserve: true, durable: true });
     this.#file = known;

@@ -14,7 +14,7 @@ const REPORT_INTERVAL_MS = 250;
 export interface OutsidersDeps {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
-  /** Whether the transport can use addresses that it learns. Only then are silent peers sent announcements. */
+  /** Whether the transport can use addresses that it learns. Only then do silent peers get announcements too. */
   readonly introduces: boolean;
   readonly isReachable: (node: NodeId) => boolean;
   /** Sends on all links. */
@@ -50,6 +50,10 @@ export class Outsiders {
     this.#deps.report({ type: "roster", report: "removed-node-runs", node });
   }
 
+  /**
+   * Tells the last heard incarnation of a removed node of its removal. The era and the version of the roster let it
+   * judge whether the notice is outdated (docs/internals/roster.md).
+   */
   notifyRemoved({ node, version, era }: Omit<RemovalOrder, "order">): void {
     const of = this.#removed.get(node)?.incarnation;
     const rank = given({ version, era: era || undefined });

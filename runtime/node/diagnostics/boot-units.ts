@@ -34,6 +34,7 @@ function unitsOf({ resource: { id: resource, config }, traits, parameters }: Def
 export async function bootFindings(systemctl: Systemctl, cib: Element, node: string): Promise<MachineResult[]> {
   const moment = momentNow();
   const all = [...primitivesById(configurationAt(cib, moment)).values()]
+    // "lasting": a temporary ban, such as that of a move, does not exclude the node.
     .filter(runnableOn(cib, node, moment, "lasting"))
     .filter(({ meta, parent }) => parseBoolean(meta.get("is-managed")) !== false && parent?.config.name !== "bundle")
     .flatMap((resource) => unitsOf(definitionOn(cib, resource, node, moment)));

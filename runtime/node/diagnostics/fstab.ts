@@ -55,6 +55,10 @@ function entriesIn(table: string): Entry[] {
   });
 }
 
+/**
+ * The file systems of the managed resources that may run on this node, except those inside bundles. Only lasting bans
+ * exclude the node, not that of a move.
+ */
 function clusterVolumes(cib: Element, node: string): (Volume & { readonly resource: string })[] {
   const moment = momentNow();
   return [...primitivesById(configurationAt(cib, moment)).values()]

@@ -94,6 +94,10 @@ export class KnownSecrets {
     await this.#learn(true);
   }
 
+  /**
+   * Scans for new secrets if the configuration has changed. When too many have accumulated, it forgets all and scans
+   * everything again, which drops those that have left the history.
+   */
   #update(): void {
     const configuration = childNamed(this.#store?.cib, "configuration");
     if (configuration === this.#configuration) return;

@@ -1,6 +1,9 @@
 // Maps resources to the real objects that they manage: addresses, disks and services.
 // Two cluster managers may refer to one object by different names and agents, and may have different objects that look
 // alike.
+//
+// An object is a string such as "address 192.0.2.1", so that two configurations can be compared. An agent's traits say
+// which of its parameters name an address, a disk, a unit or a mount point.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { agentOf, primitivesIn } from "../../model/cib/resources.ts";
@@ -65,6 +68,7 @@ function objectsOf(
   // A bundled plugin may have been exported under another provider.
   const exported = BUNDLED_TRAITS[`ocf:systole:${type}`];
   const traits = { ...exported, ...traitsOf(agentOf({ config: template ?? primitive }), localCib) };
+  // A passive agent only observes, so it manages nothing.
   if (kind === "stonith" || traits.passive) return [];
 
   const own = parametersOf(primitive);

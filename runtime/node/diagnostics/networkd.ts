@@ -62,6 +62,7 @@ export async function networkdFindings(cib: Element, self: ConfiguredNode): Prom
   const configuration = configurationAt(cib, moment);
   const resourceOfDevice = new Map(
     virtualIpsOf(configuration)
+      // "lasting": a temporary ban, such as that of a move, does not exclude the node.
       .filter(runnableOn(cib, self.name, moment, "lasting"))
       .filter(({ config }) => !isVirtualIpPlugin(config, configuration))
       .flatMap((resource) => devicesOf(bindingOn(self, resource, configuration)).map((name) => [name, resource.id])),

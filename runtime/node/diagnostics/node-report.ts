@@ -31,7 +31,7 @@ export interface NodeReportDeps {
   readonly redactor: Redactor;
   readonly plugins: Pick<PluginHost, "shownArbiter">;
   readonly cib: Element;
-  /** Oldest first. */
+  /** The latest plans that have stopped, restarted or moved resources, oldest first. */
   readonly plans: readonly DisturbingPlan[];
   /** The systemd unit whose journal has the log. Default: the unit of this process. */
   readonly unit?: string;
@@ -88,6 +88,7 @@ async function redactedConfig({ config, plugins }: NodeReportDeps): Promise<obje
   };
 }
 
+/** Redacts the passwords that can be recognized within a text. */
 function redactedValue(value: unknown): unknown {
   return typeof value === "string" ? withoutMarked(value) : value;
 }

@@ -1,4 +1,5 @@
-// Asks systemd about the unit of a resource that is being created.
+// Asks systemd about the unit of a resource that is being created: its timeouts, its dependencies, and what could start
+// it outside the cluster's control. That covers the unit's family: the unit, and those that start and stop with it.
 
 import { membersOf, readTriggered } from "../../../sdk/systemd/family.ts";
 import type { Systemctl } from "../../../sdk/systemd/ordering.ts";

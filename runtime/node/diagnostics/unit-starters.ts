@@ -64,7 +64,10 @@ function isLiveStarter(starter: ShownUnit, unit: ShownUnit): boolean {
   return !isOwn && listProperty(unit, "TriggeredBy", "UpheldBy").includes(idOf(starter));
 }
 
-/** `chain`: a member of the family, then each unit that starts the previous one. */
+/**
+ * Words a finding. `chain`: a member of the family, then each unit that starts the previous one. The unit to blame is
+ * the last one of the chain. For a start at boot, it is the last one that is enabled, if any.
+ */
 function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", resource: string): MachineResult {
   const [member = "", ...starters] = chain.map(idOf);
   const enabled = chain.findLast((unit) => unitProperty(unit, "UnitFileState") === "enabled");

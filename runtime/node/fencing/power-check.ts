@@ -113,7 +113,10 @@ export class PowerCheck {
     return { readings: known.map(({ reading }) => reading), isComplete: known.length === targets.length, ageMs };
   }
 
-  /** Sequential, because a BMC allows few sessions. */
+  /**
+   * Reads the targets one after the other, because a BMC allows few sessions. `timeoutMs` bounds the whole check. The
+   * readings for which no time is left get the problem NO_TIME, which does not count as a failure of the device.
+   */
   async #readAll(timeoutMs: number, allowedMs: (target: Target) => number): Promise<PowerReading[]> {
     const untilMs = runClock.nowMs() + timeoutMs;
     const targets = this.#targets();

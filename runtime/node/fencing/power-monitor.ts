@@ -58,7 +58,7 @@ export class PowerMonitor {
   #mayReadEarly = true;
   #hasChecked = false;
   /** The timer is set to the full `CHECK_INTERVAL_MS`. */
-  #isResting = false;
+  #isInFullInterval = false;
 
   constructor(options: PowerMonitorDeps) {
     this.#options = options;
@@ -89,11 +89,15 @@ export class PowerMonitor {
     this.#checkEarly(0);
   }
 
-  /** Call while the cluster is quiet, if a device or a member is new since the last check. */
+  /**
+   * Brings the next check forward. Call while the cluster is quiet, if a device or a member is new since the last
+   * check. The check comes within seconds only if there has been none yet, or a device fails. Otherwise it comes within
+   * a minute, so that a node that keeps restarting does not make this one overload a BMC.
+   */
   checkSoon(): void {
     const isUrgent = !this.#hasChecked || this.#failing.size > 0;
     if (isUrgent && this.#mayReadEarly && this.#options.isNeeded()) this.#checkEarly(EARLY_CHECK_MS);
-    if (!this.#isResting) return;
+    if (!this.#isInFullInterval) return;
 
     this.#cancel();
     this.#scheduleCheck(FIRST_CHECK_MS);
@@ -113,9 +117,9 @@ export class PowerMonitor {
 
   #scheduleCheck(delayMs: number): void {
     if (this.#isStopped) return;
-    this.#isResting = delayMs === CHECK_INTERVAL_MS;
+    this.#isInFullInterval = delayMs === CHECK_INTERVAL_MS;
     this.#cancel = this.#options.timers.after(delayMs, () => {
-      this.#isResting = false;
+      this.#isInFullInterval = false;
       this.#mayReadEarly = false;
       const isNeeded = this.#options.isNeeded();
       const checked = isNeeded ? this.#options.read() : Promise.resolve([]);

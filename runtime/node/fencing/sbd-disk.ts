@@ -88,6 +88,7 @@ export class SbdDisk {
     return bytes;
   }
 
+  /** Writes a sector of a slot. Its `first` byte is the in-use flag or the code of a message, and a name follows. */
   async #write(sector: number, first: number, name: string): Promise<void> {
     this.#signal.throwIfAborted();
 
@@ -128,6 +129,7 @@ export class SbdDisk {
   async resetRequest(slot: number): Promise<{ readonly incarnation: number | undefined } | undefined> {
     const sector = await this.#read(2 + 2 * slot);
     if (!RESET_MESSAGES.has(sector[0] ?? 0)) return undefined;
+    // sbd-slots.ts writes the sender as "NAME life INCARNATION" to reset only that incarnation of the target.
     const [, target] = / life (\d+)$/.exec(textIn(sector)) ?? [];
     return { incarnation: target === undefined ? undefined : Number(target) };
   }

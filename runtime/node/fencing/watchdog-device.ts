@@ -65,6 +65,7 @@ export function armWatchdog(
   const mark = join(stateDirectory, MARKER_FILE);
   let descriptor: number | undefined;
   try {
+    // A FIFO is a simulated watchdog (see `bootIdentity`), which has no ioctls.
     const isPipe = statSync(device).isFIFO();
     writeFileSync(mark, bootIdentity(isPipe), { mode: 0o600, flush: true });
     descriptor = openSync(device, "r+");

@@ -10,6 +10,8 @@
 //
 // When the machine of a node is replaced, the new machine gets a higher generation number, by which peers refuse the
 // old one. The number is masked into the second half of the session, which still looks random to earlier releases.
+//
+// A session is the random number that one incarnation sends in all its headers. It goes into the key's derivation.
 
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { assert } from "../../kernel/assert.ts";

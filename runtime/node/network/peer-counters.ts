@@ -10,7 +10,10 @@ const REPORT_INTERVAL_MS = 60_000;
 /** A drop that has not recurred for this long is no longer shown. */
 const DROP_EXPIRY_MS = 120_000;
 
-/** Why a datagram was dropped before the kernel saw it. */
+/**
+ * Why a datagram was dropped before the membership saw it. In these codes, "life" means incarnation. `wrong-life`: the
+ * header and the content name different ones.
+ */
 export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life";
 
 export interface DropNote {

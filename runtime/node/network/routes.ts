@@ -70,6 +70,7 @@ function remotesOf({ number: node, id, addresses, others = [], retired }: Networ
   ];
 }
 
+/** This node's sets of addresses. A further set serves only the links whose address no earlier set has bound. */
 function localsOf({ addresses, others = [] }: NetworkNode): Local[] {
   const further = others.map((set, index) => {
     const bound = [addresses, ...others.slice(0, index)].flat();

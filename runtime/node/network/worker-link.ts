@@ -1,4 +1,6 @@
 // The main thread's handle to the network thread: starts the worker and exchanges messages with it.
+//
+// That thread is named "pulse", also in error codes.
 
 import type { Worker } from "node:worker_threads";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";

@@ -289,6 +289,7 @@ class NetworkThread {
     return { peers, downLinks: this.#routes.downLinks() };
   }
 
+  /** Arms the watchdog under `terms`, the rules for feeding it, or disarms it if there are none. */
   #configureWatchdog({ terms, timeoutMs }: WatchdogOrder): void {
     this.#isIdle = terms?.idle !== false;
     if (terms === undefined) {
@@ -338,6 +339,7 @@ class NetworkThread {
         break;
       }
       case "watchdog":
+        // The status of the watchdog lease.
         post({ ...effect, type: "watchdog-word" });
         break;
       case "gone":

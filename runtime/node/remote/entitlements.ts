@@ -70,7 +70,11 @@ export class Entitlements {
     return secretsIn(parametersOn(this.#node, instance, this.#deps.cib(), momentNow()) ?? {}).includes(name);
   }
 
-  /** Notes a call that is about to be sent. Returns it without the passwords that the node may not have. */
+  /**
+   * Notes a call that is about to be sent, and returns it as the node may see it. A call that places the instance
+   * there, or is for an instance that `covers` allows, keeps its passwords. Any other loses them, such as the probe of
+   * a resource that is banned from the node.
+   */
   admit(message: CallMessage): CallMessage {
     const { call, operation } = message;
     const { id } = call.resource;

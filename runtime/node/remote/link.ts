@@ -92,6 +92,10 @@ export class Link<Incoming extends Tagged, Outgoing extends Tagged> {
     this.#stream.close(reason);
   }
 
+  /**
+   * Resolves with the response, or with undefined at a timeout or when the link closes. Requests and responses are sent
+   * with `mayBeOvertaken` (the argument `true`), so that a large one delays no other message.
+   */
   #exchange(method: LinkMethod, params: unknown, timeoutMs: number): Promise<Response | undefined> {
     const id = ++this.#lastId;
     const bytes = encodeCbor({ type: "request", id, method, params });

@@ -1,5 +1,7 @@
 // A member's links to remote nodes: performs the node machine's link effects, and returns what happens on the links as
 // its inputs.
+//
+// The member that holds the link of a remote node is its owner.
 
 import type { FromDaemon, FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkMethod, LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
@@ -104,6 +106,7 @@ export class RemoteLinks {
       import("../../protocol/remote/messages.ts"),
     ]);
     if (signal.aborted) return;
+    // The last argument of `#end` says that the link fails for lack of the right key, not because of the node's health.
     if (key === undefined) return this.#end(id, "no member has the node's key", true);
 
     const socket = await dial(endpoint, { cluster, key }, signal);

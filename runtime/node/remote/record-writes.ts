@@ -1,5 +1,7 @@
 // Remembers the results of the latest writes of shared records by remote nodes. If a link breaks before the answer
 // arrives, the daemon repeats its request with the same token, and gets the first result instead of a second write.
+//
+// A shared record is a value in the CIB that the instances of one resource change by compare-and-swap.
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import { errorText } from "../../os/errors.ts";

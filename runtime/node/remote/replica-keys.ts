@@ -1,5 +1,7 @@
 // The keys of the replicas of bundles. A key is made when its container first starts, which precedes its connection,
 // and is revoked when its replica is gone.
+//
+// A replica is one container of a bundle. It joins the cluster as a remote node, and its key secures that link.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";

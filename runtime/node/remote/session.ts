@@ -1,5 +1,7 @@
 // Serves the daemon of one remote node while this member owns the node (holds its connection). It checks all that the
 // daemon sends, because a remote machine is not trusted.
+//
+// The node's entitlements (entitlements.ts) say which secrets and shared records it may have.
 
 import { checkRecordValue } from "../../../sdk/grants/record-value.ts";
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
@@ -78,6 +80,7 @@ export class RemoteSession {
   }
 
   send(message: OwnerMessage): void {
+    // "noted": the result of an operation is committed to the CIB.
     if (message.type === "noted") this.#entitlements.noted(message.resource, message.transitionKey);
     if (message.type !== "call") {
       this.#send(message);

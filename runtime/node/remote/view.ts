@@ -64,6 +64,10 @@ export class ViewPublisher {
     if (isReconfigured) this.#sendIfNew("plugins", pluginsOf(cib, configuration));
   }
 
+  /**
+   * Tells the daemon the names of the parameters that the resource's operations have of their own, if they have
+   * changed.
+   */
   beforeCall(cib: Element, resource: string): void {
     const subject = `resource ${resource}`;
     const names = [...operationParameterNames(cib, resource)];

@@ -1,4 +1,7 @@
 // Transfers plugin bundles between nodes. The caller verifies the digest, so it does not matter which node responds.
+//
+// A fetch yields the bytes, "fetching" if a peer has not answered in time and may still have them, or undefined if no
+// peer has the bundle.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";

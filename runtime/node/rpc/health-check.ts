@@ -15,6 +15,7 @@ export function serveHealthCheck(
   rpc.serve("checkup", async ({ asksScripts = false, wantsCodes = false }) => {
     const heardEpochMs = clock();
     const results = await check(asksScripts);
+    // A node of an earlier release does not ask for the codes of the findings, and gets none.
     const findings = wantsCodes ? results : results.map(({ code: _, ...result }) => result);
     return { version, findings, heardEpochMs, saidEpochMs: clock() };
   });

@@ -1,4 +1,6 @@
 // Collects what each member knows for the readiness assessment. No device or arbiter is called for it.
+//
+// That is its latest power readings, its contact with the arbiter, and its clock.
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";

@@ -69,6 +69,7 @@ export class PeerRpc {
   ): Promise<RpcResult<Method> | undefined> {
     if (node === this.self) return await this.#handlers[method]?.(params, node);
     const { timeoutMs } = RPC_METHODS[method];
+    // The messages about a plugin bundle are identified by its digest, instead of a number.
     const id = method === "bundle" && "sha512" in params ? params.sha512 : ++this.#lastId;
     const key = `${node} ${method} ${id}`;
     const result = await new Promise<object | undefined>((resolve) => {
@@ -100,6 +101,7 @@ export class PeerRpc {
     if (kind === "request") return await this.#respond(from, method, id, body);
     const pending = this.#pending.get(`${from} ${method} ${id}`);
     if (pending === undefined) return;
+    // A response may arrive in several messages, whose bodies are merged. The last one has the kind "response".
     Object.assign(pending.result, body);
     if (kind === "response") pending.settle(pending.result);
   }

@@ -16,6 +16,10 @@ export interface PowerView {
   readonly self: MachineIdentity;
 }
 
+/**
+ * The readings in the form that peers expect, where the machines that the devices have identified are listed apart, in
+ * `known`. `self`: this node's own machine.
+ */
 export function powersMessage(self: MachineIdentity, all: readonly PowerReading[]): RpcResult<"powers"> {
   return {
     self,

@@ -1,4 +1,4 @@
-// Requests to remote nodes, which go through the members that own them.
+// Requests to remote nodes. Each goes through the node's owner, the member that holds its connection.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -48,7 +48,10 @@ export async function collectRemoteOutput(
     : { state: "answered", outputs: result.outputs };
 }
 
-/** Runs the trial of a resource agent on all remote nodes. They run no other kind of plugin. Never rejects. */
+/**
+ * Has all remote nodes test a new version of a resource agent (plugin-trial.ts). They run no other kind of plugin.
+ * Never rejects.
+ */
 export function collectRemoteTrials(host: OwnerDirectory, trial: TrialRequest): Promise<RemoteTrial[]> {
   const call = async (node: string): Promise<RemoteTrial> => {
     const { owner } = routeTo(host, node);

@@ -53,6 +53,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   }));
   serveBundles(rpc, (sha512) => plugins.trust.bundle(sha512), logError);
 
+  // "proof" runs the trial of a new plugin version (plugin-trial.ts).
   const runTrial = trialRunner(async (trial) => plugins.trust.prove(trial));
   rpc.serve("proof", runTrial);
   serveEvents(rpc, deps.findEvents);
@@ -66,7 +67,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   rpc.serve("wake", () => plugins.expectResources().then(() => ({})));
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
 
-  // A report is expensive, so concurrent requests share one.
+  // "account" collects this node's part of `systole report`. That is expensive, so concurrent requests share one.
   let report: Promise<readonly NodeReportFile[]> | undefined;
   rpc.serve("account", async () => {
     report ??= deps.nodeReport(cib()).finally(() => {

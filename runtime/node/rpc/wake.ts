@@ -1,4 +1,5 @@
-// Asks a member to start its idle agents before a move.
+// Asks a member to start the processes of its idle agents before resources move there, so that the move need not wait
+// for them.
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { resultWithin } from "../../os/deadline.ts";

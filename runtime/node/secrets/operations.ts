@@ -1,4 +1,7 @@
 // Sets, deletes and lists the cluster's secrets. A value is on the disk of every member before its record is committed.
+//
+// The record in the CIB names only the current revision of the value. See "Secrets" in
+// docs/internals/replicated-state.md.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,5 +1,8 @@
 // Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions,
 // and erases those that were replaced or deleted. docs/internals/replicated-state.md has the protocol.
+//
+// Each value has a random revision, and the record of a secret names the current one. A revision's `base` is the
+// version of the configuration at which it was staged. Only the very next change can commit it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";

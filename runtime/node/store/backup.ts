@@ -37,8 +37,9 @@ export interface Restored {
 type Rollback = (() => Promise<void>)[];
 
 /**
- * Refuses a non-empty store, unless `overwrite` is set: it is then moved aside, not deleted. No other file is replaced.
- * The store appears last, so a restore that a crash has interrupted can be repeated.
+ * Restores the store from a backup. A non-empty store is refused, unless `overwrite` is set: it is then moved aside,
+ * not deleted. `filesFor` lists the other files to create; an existing one is never replaced. The store appears last,
+ * so a restore that a crash has interrupted can be repeated.
  * @throws SystoleError `store-not-empty`, `already-running`, or a disk error.
  */
 export async function restoreBackup(

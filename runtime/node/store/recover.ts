@@ -1,5 +1,8 @@
 // Store recovery at startup: reads the newest generation, replays its log, and detects a torn tail or damage.
 // The node can always start: either with all its data, or with a store that has no vote until it has caught up.
+//
+// A generation is a snapshot and the log that follows it (store.ts). A torn tail is a last write that a crash has
+// interrupted (frames.ts).
 
 import { join } from "node:path";
 import { DurableLog } from "../../kernel/cib/log.ts";
@@ -27,6 +30,7 @@ export interface Recovered {
 
 const NAME = /^(snapshot|log)-(\d{1,15})$/;
 
+/** The log of a store without content: a new store, or one that has lost its content because it was `damaged`. */
 function emptyLog(damaged: boolean): DurableLog {
   return new DurableLog({
     cib: emptyCib(),
@@ -63,7 +67,9 @@ interface Generation extends Omit<Recovered, "leftOver"> {
   readonly frames: readonly Frame[];
 }
 
-/** Whether data that was once durable is missing. */
+/**
+ * Whether data that was once durable is missing: the log ends before the point that the sync mark (mark.ts) records.
+ */
 function lacksMarked(found: Generation, mark: Mark | undefined): mark is Mark {
   if (mark === undefined || found.damage !== undefined || mark.generation < found.generation) return false;
   return mark.generation > found.generation || !hasMarked(found.frames, mark);

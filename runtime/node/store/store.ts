@@ -30,7 +30,7 @@ export const STORE_DIRECTORY = "cib";
 
 /** A longer log starts a new generation. */
 const ROTATE_BYTES = 8 * 1024 * 1024;
-/** After this idle time, the sync mark is synced too. */
+/** The sync mark (mark.ts) records how much of the log is durable. It is fsynced after this much idle time. */
 const IDLE_MS = 100;
 /** Damaged files kept for inspection; older ones are removed. */
 const MAX_DAMAGED_FILES = 6;
@@ -164,6 +164,10 @@ class DirectoryStore implements Store {
     this.#mark = undefined;
   }
 
+  /**
+   * Appends the records to the log. A record that replaces the `whole` document, or a change of the format's version,
+   * starts a new generation instead.
+   */
   async #write(records: readonly StoreRecord[]): Promise<void> {
     const whole = records.find((record) => record.record === "whole");
     if (whole !== undefined) await this.#keepDiscarded(whole.snapshot);
@@ -206,7 +210,9 @@ class DirectoryStore implements Store {
     this.#sum = sum;
   }
 
-  /** Syncing the mark too would double the cost of a change, so that waits until the store is idle. */
+  /**
+   * Updates the sync mark. Syncing it at once would double the cost of a change, so that waits until the store is idle.
+   */
   async #writeMark(): Promise<void> {
     await this.#mark?.write(makeMark(this.#generation, this.#end, this.#sum), 0);
     this.#cancelMarkSync();

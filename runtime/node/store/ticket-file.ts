@@ -1,5 +1,8 @@
 // The file with a node's ticket records. It lies beside the store, so that no backup has it. A grant in it is valid
 // only until the machine reboots.
+//
+// A ticket permits one site of a multi-site cluster to run certain resources. See "Tickets" in
+// docs/internals/replicated-state.md.
 
 import { uptime } from "node:os";
 import { join } from "node:path";

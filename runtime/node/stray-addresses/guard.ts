@@ -151,6 +151,7 @@ export class StrayGuard {
     }
   }
 
+  /** Why the address must not be removed, as a clause. Undefined if it may be. */
   #obstacleTo({ resource, holder, sightings }: Stray): string | undefined {
     const { node, cib, configuration } = this.#deps;
     if (sightings.some(({ isFloating }) => !isFloating)) return "it may be that node's own address";
@@ -167,6 +168,10 @@ export class StrayGuard {
       : `${finding} It stays, because ${obstacle}. Clients reach either node until you remove one of the two.`;
   }
 
+  /**
+   * Handles a stray address whose delay is over: warns of it, removes it unless there is an obstacle, and has the
+   * holder announce it. `isPresent`: the address is still on the node.
+   */
   async #resolve(episode: Episode, stray: Stray, isPresent: boolean): Promise<void> {
     const { node, stop, announce, warn } = this.#deps;
     const { resource, holder, sightings } = stray;

@@ -1,4 +1,5 @@
-// Runs a guard against stray virtual IPs for this member, and one for each remote node that it owns.
+// Runs a guard (guard.ts) for this member, and one for each remote node whose connection it holds. A guard removes a
+// stray virtual IP: one that appears on its node while another node, the holder, runs the resource.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

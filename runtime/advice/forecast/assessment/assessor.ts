@@ -3,6 +3,8 @@
 //
 // Each round polls the members for what only they know, such as the readings of their fence devices. While their
 // answers and the CIB stay the same, the last result is published again without planning. Nothing is stored.
+//
+// The assessment says whether the cluster would survive the loss of each node (../assess.ts).
 
 import type { Timers } from "../../../kernel/driver.ts";
 import { isLarge } from "../../../model/capacity.ts";
@@ -125,6 +127,10 @@ export class Assessor {
     this.#schedule(this.#waiters.length > 0 ? 0 : Math.min(pollMs, this.#deps.dueInMs?.() ?? pollMs));
   }
 
+  /**
+   * Polls the members, and publishes the result. If the inputs have changed, it first withdraws the published result,
+   * calls `onWithdrawn`, and assesses again.
+   */
   async #round(validForMs: number, signal: AbortSignal, onWithdrawn: () => void): Promise<void> {
     const { basis, assess, publish, timers } = this.#deps;
     const polledMs = timers.nowMs();

@@ -1,5 +1,5 @@
-// Tells whether a change of the CIB can change the assessment. It runs on every change, so it compares by identity
-// where it can.
+// Tells whether a change of the CIB can change the readiness assessment (../assess.ts). It runs on every change, so it
+// compares by identity where it can.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -33,7 +33,11 @@ function differs(before: Element | undefined, after: Element, cib: Element): boo
   return essenceOf(before, cib) !== essenceOf(after, cib);
 }
 
-/** The parts of a <node_state>, apart from its history, on which the assessment depends. */
+/**
+ * The parts of a <node_state>, apart from its history, on which the assessment depends. Passive attributes, which no
+ * plan depends on, are left out. The exceptions are those that the assessment reads itself: preflight results, vetoes,
+ * and the failover candidates in an agent's report.
+ */
 function essenceOf(state: Element, cib: Element): string {
   const pairs = childNamed(state, "transient_attributes")?.children.flatMap(({ children }) => children) ?? [];
   const values = pairs.flatMap((pair) => {

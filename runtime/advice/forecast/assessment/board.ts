@@ -1,6 +1,8 @@
 // Holds the latest readiness assessment that this node has received. Each node decides for itself whether that is still
 // current, so no stale verdict remains if the assessing node is lost or slow. The faults stay until the next
 // assessment.
+//
+// A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
@@ -15,6 +17,7 @@ export interface ClusterState {
   readonly standing: QuorumState | undefined;
 }
 
+/** Adds the elapsed time to the age of a current assessment. */
 export function aged(readiness: Readiness, elapsedMs: number): Readiness {
   return readiness.isCurrent ? { ...readiness, ageMs: Math.round((readiness.ageMs ?? 0) + elapsedMs) } : readiness;
 }
@@ -52,6 +55,7 @@ export class ReadinessBoard {
     return matters;
   }
 
+  /** The view and the CIB version on which an assessment that is made now rests. */
   get basis(): Basis {
     return { view: this.#view, version: versionOf(this.#cib) };
   }

@@ -3,6 +3,8 @@
 //
 // Time alone confirms nothing, because the nodes' lists of files differ in age. A fault is confirmed if it is still
 // there after ROLLOUT_MS and a renewal, in which all nodes list their files again.
+//
+// A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import { FAILOVER_FAILS, MISSING_FILE } from "../../../model/status/fault-codes.ts";
 import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
@@ -58,8 +60,9 @@ export class Confirmations {
     const dueMs = (fault: Fault): number => this.#dueMs.get(faultKey(fault)) ?? this.#nowMs() + ROLLOUT_MS;
     this.#dueMs = new Map(suspects.map((fault) => [faultKey(fault), dueMs(fault)]));
 
-    // If all published faults end while a failover still fails, that fault is not delayed: the risk has never ended.
     const waiting = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
+    // If only unconfirmed faults remain after the published ones have ended, `failover-fails` is not delayed. Otherwise
+    // the end of the risk would be announced, although a failover has been at risk all the time.
     const isLastEnding = published.length > 0 && waiting.length === readiness.faults.length;
     const unconfirmed = waiting.filter(({ code }) => !isLastEnding || code !== FAILOVER_FAILS);
     if (unconfirmed.length === 0) return readiness;

@@ -1,6 +1,9 @@
 // Carries over the faults of the last readiness assessment that the new one could not look for, as when their node is
 // offline. A fault ends only when an examination finds it gone, or when the configuration stops asking for that
 // failover: the service or device is deleted or disabled, or the node is removed or banned.
+//
+// Suppose that n2 lacks a program, and goes offline. If the fault ended then, it would page somebody again when n2
+// returns. See "The end of a problem" in docs/internals/forecast.md.
 
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../../model/cib/moment.ts";
@@ -216,8 +219,9 @@ class Coverage {
   }
 
   /**
-   * For faults of capacity and replication. The scheduler finds those only if all nodes are online and may act.
-   * `doubts`: the codes of the doubts that leave the question open although the loss is survived.
+   * Whether a fault of capacity or replication was left unexamined. The prediction finds those only if the other nodes
+   * can act after the loss, and none is offline. `doubts`: the codes of the doubts that leave the question open
+   * although the loss is survived.
    */
   missesPlacement(subject: Subject, doubts: readonly string[] = []): boolean {
     if (this.#namedServices(subject).length === 0) return false;

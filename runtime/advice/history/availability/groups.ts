@@ -1,5 +1,9 @@
 // The availability of a group. It serves only while all of its enabled members do, so its outages are the union of
 // theirs.
+//
+// An outage has uncertain ends: it certainly lasted from `downEpochMs` to `lastDownEpochMs`, and at most from
+// `lastGoodEpochMs` to `endEpochMs`. It is planned if it has no incident. Where a planned and an unplanned outage
+// overlap, the unplanned one counts.
 
 import { given, groupBy } from "../../../kernel/objects.ts";
 import { groupIdOf } from "../../../model/records/availability/groups.ts";

@@ -158,6 +158,7 @@ function keyOf(mark: Mark): string {
   return JSON.stringify(mark, Object.keys(mark).sort());
 }
 
+/** What a mark describes the state of. A later mark with the same subject supersedes it. */
 function subjectOf(mark: Mark): string {
   if (mark.kind === "up" || mark.kind === "down") return instanceKey(mark.resource, mark.node);
   if (mark.kind === "disabled") return mark.resource;

@@ -1,5 +1,9 @@
 // Derives the outages of each service, the periods in which no instance serves, while replay.ts reads the marks of the
 // availability record.
+//
+// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts). Neither end of
+// an outage is known exactly: the service went down between `lastGoodEpochMs` and `downEpochMs`, and came back between
+// `lastDownEpochMs` and `endEpochMs`. An outage without an incident is planned.
 
 import { given } from "../../../kernel/objects.ts";
 import { instanceKey, type MarkOf } from "../../../model/records/availability/marks.ts";
@@ -82,6 +86,7 @@ export class Outages {
     const { outages } = this.#register(mark);
     const outage = this.open(resource);
     const key = instanceKey(resource, node);
+    // `isFound`: the instance was found serving without a start. That refutes a presumption that it was down.
     const refuted = isFound ? this.#presumed.get(key) : undefined;
     this.#presumed.delete(key);
     this.#nodes.set(resource, (this.#nodes.get(resource) ?? new Set<string>()).add(node));

@@ -1,5 +1,8 @@
 // Both sides of a partition write into the availability record that the other is lost. This decides which side counts:
 // the one that kept quorum, or that won the fence race.
+//
+// Each side writes a `lost` mark (model/records/availability/marks.ts), in which `node` is the node that has gone
+// silent, and `by` is the witness that has noticed it.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
@@ -37,8 +40,9 @@ function isSameLoss({ by, earliestEpochMs }: Lost, other: Mark): other is Lost {
 }
 
 /**
- * The mark that overrules `loss`, if any. It shows that the supposedly lost node went on with quorum, and had itself
- * lost the witness (`loss.by`).
+ * The opposite mark that overrules `loss`, if any. Suppose that n1 has recorded the loss of n2. That is overruled if
+ * n2, with quorum, has recorded the loss of n1 in the same partition, and either n1 had no quorum or n1 was fenced
+ * first. Otherwise the services that ran on n2 all the time would count as down.
  */
 function overruling(loss: Lost, aboutNode: readonly Mark[], aboutWitness: readonly Mark[]): Lost | undefined {
   const byNode = aboutWitness.filter((mark) => "by" in mark && mark.by === loss.node);

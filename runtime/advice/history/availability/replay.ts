@@ -1,6 +1,10 @@
 // Replays the marks of the availability record (model/records/availability/marks.ts) in the order of their times, and
 // sorts them into outages and incidents. A fault, such as a failed operation or a lost node, opens a new incident
 // unless it is a consequence of an earlier fault.
+//
+// A mark is one observation, of something that happened between its `earliestEpochMs` and its `epochMs`. Few marks name
+// their cause, so a consequence is recognized by its resource, its node and how soon it follows. A blockage is a time
+// in which an instance runs, but does not serve. See "The availability record" in docs/internals/replicated-state.md.
 
 import { instanceKey, type Mark, type MarkOf } from "../../../model/records/availability/marks.ts";
 import type { GrowingIncident, RecordedFault } from "../../../model/records/availability/record.ts";
@@ -203,6 +207,10 @@ export class Replay {
     }
   }
 
+  /**
+   * Records a failed operation, and returns its incident. That is the incident of the service's open outage, if any.
+   * Otherwise it is the first of `causes` that no newer incident has superseded, or else a new one.
+   */
   #failed(mark: MarkOf<"down">): GrowingIncident {
     const { resource, node, operation = "monitor", text, epochMs, earliestEpochMs } = mark;
     const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
@@ -315,7 +323,12 @@ export class Replay {
     this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => this.#blame(incident, resource) });
   }
 
-  /** The incident that has caused a stop. Undefined if the stop was planned. */
+  /**
+   * The incident that has caused a stop, or undefined if the stop was planned. A stop of a disabled service is planned.
+   * A requested stop, or one by a rule, belongs to the incident that the cluster is reacting to, if one of its faults
+   * followed the change that triggered the stop. Otherwise a requested stop is planned, and a stop by a rule opens an
+   * incident. A failback (`improvedNode`) opens none: it belongs to the incident that moved the service away, if any.
+   */
   #causeOfStop(mark: MarkOf<"down">): GrowingIncident | undefined {
     const { resource, node, cause, text, epochMs, earliestEpochMs, triggerEpochMs = 0 } = mark;
     if (cause === "disabled") return undefined;
@@ -370,6 +383,11 @@ export class Replay {
     if (!ending.isPresumed) this.outages.confirmNode(node, epochMs);
   }
 
+  /**
+   * Records the loss of a node. It joins the incident of the same absence, of a node that fell silent at the same time,
+   * or of an earlier symptom of this loss. Otherwise it opens one. The node's services are only presumed down, because
+   * it may be running them behind a partition.
+   */
   #lost(mark: MarkOf<"lost">): void {
     const { node, by, text, epochMs, earliestEpochMs, overdueEpochMs } = mark;
     const known = this.absences.get(node);
@@ -403,6 +421,10 @@ export class Replay {
     this.#endServices(node, epochMs, incident, ending);
   }
 
+  /**
+   * Records a fence. A fence for an absence that is on record joins that incident. Any other is a fault of its own. If
+   * the fence has succeeded, the node's services are certainly down from its end.
+   */
   #fence(mark: MarkOf<"fence">): void {
     const { node, cause, text, epochMs, earliestEpochMs } = mark;
     const last = this.absences.get(node);
@@ -443,6 +465,7 @@ export class Replay {
     this.#endServices(node, epochMs, incident, { lastGoodEpochMs, downEpochMs: epochMs });
   }
 
+  /** Records the start of a node. If it has rebooted while the record has services on it, they went down unseen. */
   #started(mark: MarkOf<"started">): void {
     const { node, epochMs, earliestEpochMs } = mark;
     this.#watchedEpochMs = Math.max(this.#watchedEpochMs, earliestEpochMs);

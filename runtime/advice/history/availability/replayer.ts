@@ -1,6 +1,8 @@
 // Keeps the replay (replay.ts) of the availability record's marks up to date. A node asks for it after every change,
 // and replaying a full record each time would leave megabytes of garbage. So the replay continues where it was, unless
 // a new mark alters the past.
+//
+// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts).
 
 import type { Mark } from "../../../model/records/availability/marks.ts";
 import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
@@ -112,6 +114,10 @@ function* readUnread({ replay, unread }: Progress): Steps<void> {
   }
 }
 
+/**
+ * Whether the replay can go on with the new marks. They must all follow the old ones, and none may be about the loss or
+ * return of a node, because that can overrule an earlier loss (partitions.ts).
+ */
 function canContinue(progress: Progress, marks: readonly Mark[]): boolean {
   const isAppended = progress.marks === marks && marks[progress.count - 1] === progress.last;
   return isAppended && !progress.isSealed && !marks.slice(progress.count).some(isAboutPartitions);

@@ -29,7 +29,10 @@ export interface ServiceAvailability {
   readonly outages: readonly Outage[];
 }
 
-/** The part of an outage that lies in the period. */
+/**
+ * The part of an outage that lies in the period: the time in which the service was certainly down, and the time in
+ * which it may have been.
+ */
 export function downtimeIn(outage: Outage, { sinceEpochMs, untilEpochMs }: Interval): DurationRange {
   const clipped = (fromMs: number, toMs = untilEpochMs): number =>
     Math.max(0, Math.min(toMs, untilEpochMs) - Math.max(fromMs, sinceEpochMs));

@@ -64,6 +64,12 @@ function busyIds({ id, activities, members }: ResourceStatus): string[] {
   return [...(activities.some(({ pending }) => pending !== undefined) ? [id] : []), ...members.flatMap(busyIds)];
 }
 
+/**
+ * Builds one incident. `next`: the incident after it, if any. The outcome is the first that applies:
+ * - `blocked`: the recovery waits for quorum, or for a fence that has failed or that maintenance holds back.
+ * - `recovering`: a fence or an operation is outstanding, or a further step is likely soon (`mayContinue`).
+ * - Else the worst outcome of its resources.
+ */
 function incidentOf(
   recorded: RecordedIncident,
   affected: readonly Affected[],
@@ -96,10 +102,10 @@ function incidentOf(
   );
   const isBusy =
     untilEpochMs === present.epochMs && [...involved].some((resource) => present.busy.has(baseId(resource)));
-  const isUnsettled = isDown
+  const mayContinue = isDown
     ? present.epochMs - lastStepEpochMs < NEXT_STEP_MS
     : resources.some((resource) => mayFailAgain(resource, recorded, present.epochMs));
-  const isRecovering = unfenced.length > 0 || isBusy || isUnsettled;
+  const isRecovering = unfenced.length > 0 || isBusy || mayContinue;
   const isOpen = isBlocked || isRecovering || isDown;
 
   const periods = resources.flatMap((resource) => resource.periods);

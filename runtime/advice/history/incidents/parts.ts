@@ -1,11 +1,12 @@
-// The parts of an incident that follow from its faults, steps and resources.
+// Computes the parts of an incident (types.ts) that follow from its faults, steps and resources: the title, the
+// outcome, the waits and the phases.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { compareNames } from "../../../model/values/text.ts";
 import { coveredMs, endOf, without } from "./periods.ts";
 import type { AffectedResource, Fault, Incident, Period, Phase, Step, StepKind } from "./types.ts";
 
-/** Shorter pauses between steps are planning and messages. */
+/** A shorter pause between steps is spent on planning and messages, and is not shown as a wait. */
 const MIN_WAIT_MS = 500;
 const FAULTS_IN_TITLE = 2;
 

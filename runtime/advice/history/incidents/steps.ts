@@ -27,6 +27,11 @@ export class StepFinder {
     this.#fences = fences.filter(({ action }) => action !== "on").map((fence) => fenceStep(fence, nowEpochMs));
   }
 
+  /**
+   * The steps of one incident: the detection of its faults, the fences of its nodes and the operations of its
+   * resources. A step counts if it began between the first fault and `untilEpochMs`. A failed step may have begun
+   * earlier, because its failure can be that fault.
+   */
   of({ faults, resources, untilEpochMs }: StepQuery): Step[] {
     const sinceEpochMs = Math.min(...faults.map(({ epochMs }) => epochMs)) - SLACK_MS;
     const nodes = new Set(faults.map(({ node }) => node));

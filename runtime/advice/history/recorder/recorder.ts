@@ -1,5 +1,8 @@
 // Keeps the availability record of a running node. It connects three parts to the node's host: the witness, which turns
 // what the node observes into marks; the replica, which exchanges marks with the members; and the file.
+//
+// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts). See "The
+// availability record" in docs/internals/replicated-state.md.
 
 import { uptime } from "node:os";
 import { MAX_MARK_TEXT, type Mark } from "../../../model/records/availability/marks.ts";
@@ -52,6 +55,11 @@ export class Recorder {
     this.#deps = deps;
   }
 
+  /**
+   * Loads the record, and starts to keep it for as long as `scope` lasts. Whenever the marks come to rest, it fills a
+   * gap that a restart of the observer has left, corrects the record by what this node knows, and announces the nodes
+   * that went down while no other was there to notice.
+   */
   async open(scope: ObserverScope): Promise<{ read(): Promise<AvailabilityRecord> }> {
     const { config, host, log, machine } = this.#deps;
     scope.onClose(() => {

@@ -51,6 +51,10 @@ export class MemberWitness {
     if (event.code === "departed" && event.node !== undefined) this.#departures.set(event.node, event);
   }
 
+  /**
+   * The marks for the members that have been lost or have joined since the last established view. A member that has
+   * left cleanly is no loss. A loss has `overdueEpochMs`, the time by which the node has missed one of its monitors.
+   */
   standingChanged({ view, established, quorate }: QuorumState, cib: Element, epochMs: number): Mark[] {
     if (!established) return [];
     const before = this.#members ?? [];
@@ -110,7 +114,10 @@ export class MemberWitness {
     });
   }
 
-  /** Without a `departed` event, the node has restarted before anybody missed it. */
+  /**
+   * The loss of a member that is gone from the view, or undefined if its departure was clean (severity `info`). Without
+   * a `departed` event, the node has restarted before anybody missed it.
+   */
   #lossOf(id: NodeId, nowEpochMs: number): Loss | undefined {
     const { name: by, nameOf, detectionTimeoutMs } = this.#config;
     const node = nameOf(id);

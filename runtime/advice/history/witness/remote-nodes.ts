@@ -141,6 +141,7 @@ export class RemoteHistories {
       const hasToggled = (id: string) => blockagesIn(before ?? state).has(id) !== blockagesIn(state).has(id);
       const isUnread = (history: Element) => !read.has(history) || hasToggled(baseId(idOf(history)));
       const unread = state.attributes["in_ccm"] === "true" ? historiesOf(state).filter(isUnread) : undefined;
+      // The node has been fenced since the last reading, and no loss was recorded with that fence.
       const isOff =
         wasConnected && Number(state.attributes["node_fenced"]) > 0 && newSignOfLife(before, state) === undefined;
       return { node, unread, marks: isOff ? [offMark(cib, node, epochMs)] : [] };

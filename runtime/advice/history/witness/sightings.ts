@@ -85,8 +85,10 @@ export function recordedSighting(history: Element, node: string, epochMs: number
   const { id: resource = "", class: agentClass } = history.attributes;
   const { operation = "", interval, "op-status": status, "exit-reason": reason = "" } = latest.attributes;
   const rc = Number(latest.attributes["rc-code"]);
+  // The third field of a transition key is the exit code that the scheduler expects.
   const expected = Number(latest.attributes["transition-key"]?.split(":")[2] ?? OCF.ok);
   const isProbe = operation === "monitor" && interval === "0";
+  // The op-status "0" means that the agent has run to its end.
   const hasFailed = !isProbe && (status !== "0" || withoutDegradation(rc) !== expected);
   const role = hasFailed || status !== "0" ? "none" : roleAfter(operation, rc);
   if (role === undefined) return undefined;

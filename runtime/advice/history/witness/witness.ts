@@ -4,6 +4,9 @@
 // Each node writes the marks for its own instances. The member with the lowest id, the speaker, also writes those for
 // remote nodes, and for services that the configuration has disabled. An instance is blocked if it runs, but its agent
 // reports that it does not serve.
+//
+// Planned work, such as a move or a standby, makes an outage planned (services/alerts/planned-work.ts). See "The
+// availability record" in docs/internals/replicated-state.md.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -134,7 +137,10 @@ export class Witness {
     return this.#see(sighting, instance).flatMap((mark) => this.#withAddresses(mark));
   }
 
-  /** A recurring monitor that began at this time has found the resource in this role. */
+  /**
+   * Takes a recurring monitor that began at `startEpochMs`, and has found the resource in this role. It yields a mark
+   * only if a blockage has ended, or if planned work has stopped explaining one.
+   */
   monitored(resource: string, role: Sighting["role"], startEpochMs: number, epochMs: number): Mark[] {
     const instance = this.#instances.get(instanceKey(resource, this.#config.name));
     if (!instance?.hasRole || !this.#suffices(resource, role) || this.#lacksBackend(instance)) return [];
@@ -316,7 +322,11 @@ export class Witness {
     return instance;
   }
 
-  /** Updates the instance by a sighting, and returns the marks for what has changed. */
+  /**
+   * Updates the instance by a sighting, which is what one operation shows of it (sightings.ts), and returns the marks
+   * for what has changed. A failure always yields a mark. Otherwise the instance goes down if it has lost the role that
+   * clients need or is blocked, and comes up if it has that role and did not serve.
+   */
   #see(sighting: Sighting, instance: Instance): Mark[] {
     const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
     const hadRole = instance.hasRole;
@@ -388,7 +398,11 @@ export class Witness {
     return resource !== undefined && this.#addressesOf({ resource, node: address.node }).includes(address);
   }
 
-  /** Why an instance that served has lost its role without a failed operation. */
+  /**
+   * Why an instance that served has lost its role without a failed operation. A stop is planned if the service is
+   * disabled or its node is stopping. Any other stop without quorum is due to that. With quorum, it is planned if
+   * planned work has triggered it, and else due to a `rule`: the scheduler has stopped it unasked.
+   */
   #causeOf({ resource, node, operation, isProbe, startEpochMs }: Sighting, { goodEpochMs }: Instance): Cause {
     // The first probe after a start of the node finds that the instance has ended in the meantime.
     if (isProbe && goodEpochMs === undefined)

@@ -6,6 +6,10 @@
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
 // is discarded: it may have seen the service's own port in use. An agent with a hung check gets no further check,
 // because several hung ones would get its process restarted.
+//
+// A round is `light` or full. A full round checks and surveys everything, and a light one skips what is unlikely to
+// have changed (`#mayWait`). A target is a resource with its parameters for this node. Its presence is its state here
+// by the CIB: stopped, running, promoted, or `unsettled` if it has failed or has a pending operation.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -121,6 +125,7 @@ function isSame(one: Preflight | undefined, other: Preflight): boolean {
   return masked(one) === masked(other);
 }
 
+/** Whether the last check has found a problem or a doubt. */
 function isUnready({ result }: Entry): boolean {
   return result?.reason !== undefined;
 }
@@ -133,6 +138,7 @@ function needsSurvey({ plan, isSurveyed }: Entry): boolean {
   return plan !== undefined && !isSurveyed;
 }
 
+/** A running resource is checked only with its survey, or while it has a problem. Any other is, unless unsettled. */
 function needsCheck(entry: Entry): boolean {
   return isRunning(entry.presence) ? needsSurvey(entry) || isUnready(entry) : entry.presence !== "unsettled";
 }
@@ -184,7 +190,10 @@ export class Preflights {
     });
   }
 
-  /** Checks everything now. Resolves when the results are in the CIB, or after a timeout. */
+  /**
+   * Checks everything now. Resolves when the results are in the CIB, or after a timeout. `asksScripts`: the search for
+   * stray copies also calls the monitors of script agents, which may write.
+   */
   refresh(asksScripts = false): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
@@ -243,6 +252,7 @@ export class Preflights {
     this.#step();
   }
 
+  /** Makes the checks due that have found a problem or a doubt. */
   #addUnready(): void {
     for (const [id, entry] of this.#entries) if (isUnready(entry)) this.#due.add(id);
   }
@@ -333,6 +343,10 @@ export class Preflights {
       .catch(this.#deps.onError);
   }
 
+  /**
+   * The entry for a target. It starts without a result if its key has changed. Its check also becomes due at the end of
+   * maintenance (`isPaused`), and when the shared record of its agent changes.
+   */
   #updated(known: Entry | undefined, target: Target, record: string | undefined): Entry {
     const { id } = target.resource;
     const plan = planSurvey(target, this.#deps.host.cib);
@@ -445,6 +459,13 @@ export class Preflights {
     else this.#step();
   }
 
+  /**
+   * Turns the agent's finding into the result to publish. `before`: the presences when the check began.
+   * - A running resource is always `ready`, because a promotion needs no start. If it would not start again, the result
+   *   has the reason.
+   * - For a stopped resource, a lack that an absent prerequisite could supply is `unknown` instead of `not-ready`.
+   * - An objection does not count if the start has parameters of its own, which the check has not seen.
+   */
   #resultOf({ target, presence }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {
     if (isRunning(presence)) {
       const restart = qualified(finding, []);
@@ -481,6 +502,10 @@ export class Preflights {
     }
   }
 
+  /**
+   * Writes the results to the node attribute: at once if no check is left, and else at intervals. Releases the callers
+   * of `refresh` once the CIB has the final value.
+   */
   #publish(): void {
     const { host, self, timers } = this.#deps;
     const strays = this.#isActive ? this.#strayChecks.current() : [];

@@ -1,5 +1,6 @@
-// Renews the reports and vetoes of this node's promoted instances. Their failover candidates are as old as the last
-// monitor, and a prediction needs them now.
+// Renews the reports and vetoes of this node's promoted instances. In its report, an agent names the replicas that
+// could succeed the primary. That is as old as the last monitor, and a prediction needs it now. A veto is the agent's
+// refusal of a switchover (standing-vetoes.ts).
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { nodeState } from "../../../model/cib/status-section.ts";

@@ -1,5 +1,8 @@
 // The preflight checks of a remote node. Its owner, the member that holds its connection, decides when they run and
 // publishes the results, as it does for itself. The remote node's daemon performs the single checks.
+//
+// A preflight check tests whether a resource could start on a node. preflights.ts has the rounds, with their surveys of
+// files and searches for stray copies.
 
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";

@@ -1,5 +1,6 @@
-// Asks the primaries on this node whether they would hand over to their replicas, and publishes the refusals for the
-// readiness assessment. See docs/internals/problems.md.
+// Asks the agents of the primaries on this node whether they would hand over to their replicas. A question is about one
+// such switchover, and a refusal is a veto. The vetoes are published in a node attribute, for the readiness assessment.
+// See docs/internals/problems.md.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../../kernel/cib/element.ts";

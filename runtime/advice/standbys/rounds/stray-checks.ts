@@ -3,6 +3,9 @@
 //
 // A copy counts only if it is seen twice, and no member had an operation of its resource in progress meanwhile. A check
 // without an answer neither raises nor ends a report.
+//
+// The scope of a round says how far it goes. `light` starts no process unless there is a sign of the service. `full`
+// asks plugins and systemd units. `scripts` also asks script agents, whose monitors may write.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Timers } from "../../../kernel/driver.ts";
@@ -135,6 +138,7 @@ export class StrayChecks {
     for (const instance of this.#suspects) if (!histories.has(instance)) this.#suspects.delete(instance);
 
     for (const instance of [...this.#suspects, ...histories.keys()]) {
+      // The widest scope wins. A suspect gets at least a full check.
       const scopes = [scope, this.#due.get(instance), this.#suspects.has(instance) && "full"];
       this.#due.set(instance, STRAY_SCOPES.findLast((candidate) => scopes.includes(candidate)) ?? scope);
     }

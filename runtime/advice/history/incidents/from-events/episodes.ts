@@ -1,5 +1,8 @@
 // Sorts the events of all nodes (evidence.ts) into episodes, from which incidents.ts makes incidents. An episode has a
 // first fault, the faults that followed before the cluster was idle again, and the cluster's reaction.
+//
+// Most events come from the coordinator. Its `recovery` events say which resources went down and came back, and when it
+// had nothing more to do. They are unavailable if that node is down now, or ran an earlier release.
 
 import { baseId } from "../../../../model/cib/resources.ts";
 import type { RecoveryCode } from "../../../../model/records/availability/recovery-codes.ts";
@@ -182,6 +185,7 @@ class Sorter {
     return loss;
   }
 
+  /** Handles a node that has left the view uncleanly. It is a new loss, unless it belongs to one that is on record. */
   #departed({ epochMs, durationMs: silenceMs, text }: Evidence, node: string): void {
     const heardMs = epochMs - Math.round(silenceMs ?? 0);
     let loss = this.#losses.get(node);
@@ -262,6 +266,7 @@ class Sorter {
     this.#losses.delete(node);
   }
 
+  /** Handles a change of quorum. Its loss is a fault at once if it follows the loss of a node; see `#quorumLoss`. */
   #quorum(event: Evidence): void {
     const { code, epochMs, by } = event;
     const last = this.episodes.at(-1);
@@ -291,6 +296,11 @@ class Sorter {
     return episode;
   }
 
+  /**
+   * Records the start or the result of an operation as a step. It belongs to the episode that awaits its result, else
+   * to that of its resource's outage, else to the latest episode if that is still open. An operation outside any
+   * episode is ignored, unless it has failed. A successful start or promotion ends the outage of its resource.
+   */
   #operation({ code, epochMs, resource, durationMs = 0, severity, text, by }: Evidence, node: string): void {
     const [, operation = "", result] = /^(.*?)(?:-(done|failed))?$/.exec(code) ?? [];
     const [kind, verb] = OPERATIONS.get(operation) ?? [];

@@ -40,7 +40,11 @@ interface Term {
   quorateMs?: number;
 }
 
-/** The events that count, oldest first. */
+/**
+ * The events that count, oldest first. The events of each node are cut into terms, one for each change of its view. A
+ * term on the losing side of a partition is dropped whole. So are repeated records of one departure, a lack of quorum
+ * that ends within its term, and departures while the cluster forms.
+ */
 export function evidenceOf(events: readonly HistoryEvent[], fences: readonly FencingRecord[]): Evidence[] {
   const recorded = events.flatMap((event) => (event.recordedBy ?? []).map((by): Evidence => ({ ...event, by })));
   const terms = termsOf(recorded);

@@ -1,6 +1,9 @@
-// Derives incidents from the event history, for the time before the availability record began.
+// Derives incidents from the event history, for the time before the availability record began. Each comes from an
+// episode: a fault and the cluster's reaction to it (episodes.ts).
 //
-// It states only what is recorded; the current status decides nothing but whether something still lasts.
+// An incident states only what is recorded; the current status decides nothing but whether something still lasts. If
+// the events of the coordinator are missing for a part of an episode, its outcome is `unknown` unless a resource is
+// still down, and its downtime is a lower bound.
 
 import { given, groupBy } from "../../../../kernel/objects.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
