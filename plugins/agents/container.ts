@@ -97,7 +97,8 @@ export default defineResourceAgent({
     const main = known ?? (await findMain(ctx)).verified;
     if (main !== undefined) await terminateProcess(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
 
-    // A process that is still exiting has no command line.
+    // A process with the container's pid may be left that could not be verified. After an error of Podman, it may be
+    // the container, so the stop fails. Without a command line, it may be still exiting, so the stop waits.
     const { main: left } = await findMain(ctx);
     if (left !== undefined && problem instanceof Error) throw problem;
     if (left !== undefined && left.command === undefined) await awaitExit(ctx, left);

@@ -89,7 +89,7 @@ async function startDirectly(service: Service, standard: StandardVerbs): Promise
   if (serving.status === "fulfilled" && serving.value) return true;
   if (serving.status === "rejected" && (await daemon.adopt()).identity !== undefined) throw serving.reason;
 
-  // An included file may have the `daemon` directive.
+  // An included file may have the `daemon` directive. The checked arguments then lack `-g`, so this start was wrong.
   const areArgumentsRight = (await checkConfiguration(run, params, "start")).includes("-g");
   if (!areArgumentsRight) await daemon.stop({ graceMs: 0 });
   else if (serving.status === "rejected") throw serving.reason;

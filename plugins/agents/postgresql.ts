@@ -121,7 +121,7 @@ async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: 
     await checkPromotion(ctx);
     await notePrimary(ctx);
     if (isRecurring) return await monitorPrimary(ctx, reading);
-    // Neither a promotion nor a cleanup repairs damage.
+    // Neither a promotion nor a cleanup repairs damage. `monitorServer` adds it to a report, but not to a bare state.
     return (await isDamaged(ctx)) ? { state: "promoted" } : "promoted";
   }
 
@@ -158,6 +158,10 @@ async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<Res
   return job === "resting" ? RESTING : await reportWaiting(ctx);
 }
 
+/**
+ * Monitors whatever the instance runs: a job, its server, or nothing. A hung disk is checked first, because the other
+ * checks would hang with it.
+ */
 async function monitorInstance(ctx: Ctx): Promise<Answer> {
   // A single monitor (interval 0), such as a probe, repairs nothing.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
@@ -233,7 +237,8 @@ async function demote(ctx: Ctx): Promise<void> {
   await checkPromotion(ctx);
 
   const successor = await ctx.state.get(SUCCESSOR);
-  // A primary becomes a standby only by a restart.
+  // A primary becomes a standby only by a restart. If it has lost the link to all standbys, it stops as in a crash
+  // (shared/replication/link-loss.ts). Otherwise the shutdown is urgent unless it is known that no successor follows.
   if (await takeCutOff(ctx)) {
     await stopWithoutCheckpoint(ctx);
     await recordCutOff(ctx);
@@ -255,7 +260,8 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
     return;
   }
 
-  // With a hung disk, a standby must not stand for election. It follows the next primary once its disk responds.
+  // With a hung disk, only a primary that has not been given up goes on. A standby must not stand for election. It
+  // follows the next primary once its disk responds.
   if ((await wasDiskHung(ctx)) && ((await hasDiskFailed(ctx)) || !(await isKnownAsPrimary(ctx)))) return;
   if (!(await isServing(ctx))) return;
   if (!(await isStandby(ctx))) return await notifyPrimary(ctx, notification);
@@ -302,7 +308,8 @@ async function copyAgain(ctx: Ctx): Promise<string> {
     );
 
   const record = await readRecord(ctx.record);
-  // The record shows only with a delay that commits have begun to wait.
+  // How many standbys a commit waits for. The record shows only with a delay that commits have begun to wait, so the
+  // parameter `synchronous` counts too.
   const needed = Math.max(record?.acks ?? 0, Number(waitsFor(ctx, true)));
   const isAwaited = (record?.inSync ?? []).filter((node) => node !== ctx.node).length < needed;
   const duration = ctx.params.synchronous === "preferred" ? "for some seconds" : "until it is back";

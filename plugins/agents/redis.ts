@@ -65,6 +65,10 @@ async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promi
   return await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), false);
 }
 
+/**
+ * Queries the server, monitors it in its role, and adds problems of its disk, its addresses and its speed. `disk`:
+ * defined if its disk hangs. Rejects with Unavailable if the server does not serve the agent.
+ */
 async function monitorServer(
   ctx: Ctx,
   pid: number,
@@ -135,6 +139,7 @@ async function monitorProcess(ctx: Ctx, pid: number): Promise<ResourceState | Re
     if (!(error instanceof Unavailable) || !(await isAlive(ctx))) throw error;
 
     const { cpuTicks, waitsForDisk } = await readActivity(ctx, pid);
+    // A server that waits for its disk makes that suspect (`true`), even if it has just passed a check.
     const hungDisk = disk ?? (waitsForDisk ? await checkDisks(ctx, pid, true) : undefined);
     if (hungDisk !== undefined) return await monitorHungDisk(ctx, hungDisk, error.kind === "silent");
     return await monitorBusy(ctx, error, cpuTicks - before.cpuTicks);
@@ -237,7 +242,7 @@ export default defineResourceAgent({
       });
     }),
     demote: withDefaults(async (ctx) => {
-      // It would not answer, and the failover would wait for this operation's timeout.
+      // Kill a server that a monitor has given up. It would not answer, and the failover would wait for this timeout.
       if (await isHung(ctx)) await ctx.daemon.stop({ graceMs: 0 });
       if (!(await isAlive(ctx))) {
         await stopStrayServer(ctx);
@@ -265,6 +270,8 @@ export default defineResourceAgent({
     // A monitor between the steps of a switchover would delay it.
     await ctx.schedule.recheck(type === "post" && operation !== "demote" ? 100 : RETRY_MS);
 
+    // Before a promotion, each replica detaches and publishes its final position. Afterwards, it follows the new
+    // primary.
     if (operation !== "promote" || !(await isAlive(ctx))) return;
     await withServer(ctx, async (redis) => {
       const found = await read(redis);

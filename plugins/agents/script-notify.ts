@@ -46,9 +46,10 @@ const SCORE = 1;
 const LAUNCH_TIMEOUT_MS = 5_000;
 
 /**
- * Forks a shell that waits for its predecessor, starts the command, and ends with it or after 5 s. That keeps the order
- * of commands without letting one that hangs stop the rest. `follow` takes a pid and tenths of a second. It recognises
- * these shells by their arguments, which a zombie or another process with that pid lacks.
+ * Forks a shell that waits for its predecessor (for at most 60 s), starts the command, and ends with it or after 5 s.
+ * That keeps the order of commands without letting one that hangs stop the rest. `follow` waits for such a shell to
+ * exit, and takes a pid and tenths of a second. It recognises these shells by their arguments, which a zombie or
+ * another process with that pid lacks.
  */
 const LAUNCHER = [
   'follow() { n=0; while grep -qs SYSTOLE_NOTIFY "/proc/$1/cmdline" && [ $((n += 1)) -le "$2" ]; do sleep 0.1; done; };',

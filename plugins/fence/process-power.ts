@@ -28,6 +28,7 @@ function wasJustSeenOff(mark: string): boolean {
   return atMs !== undefined && performance.now() - atMs < SEEN_FOR_MS;
 }
 
+/** The entry `NAME=VALUE` in the environment that identifies the target's processes. */
 function markOf(params: { readonly marker: string; readonly value: string }, target: string): string {
   return `${params.marker}=${params.value.replaceAll("{node}", target)}`;
 }

@@ -156,7 +156,8 @@ export default defineFenceDevice({
     const guest = await findGuest(target, ctx);
     // `powerOf` also rejects for a hibernated guest, which a start would resume.
     if (want === "on" && (await powerOf(guest)) === "on") return;
-    // The stop is tried in any case, and reports a lock that remains.
+    // Only root may ignore the lock of a backup, so any other user aborts the backup first. The stop is tried in any
+    // case, and reports a lock that remains.
     if (want === "off" && ctx.params.username !== ROOT)
       await abortBackup(guest, ctx).catch((error) =>
         ctx.log.warn(`No backup of guest ${target} was aborted: ${error}`),

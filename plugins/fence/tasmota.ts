@@ -102,7 +102,9 @@ class Tasmota implements Plug {
     return wattsOfRelay(meters, areOn, channel - 1);
   }
 
-  /** The states of all relays. This uses Status, because the command Power restarts timers even without a value. */
+  /**
+   * The states of all relays. This uses `Status 11`, because the command Power restarts timers even without a value.
+   */
   async #relays(): Promise<ReadonlyMap<number, unknown>> {
     return relaysIn(membersOf((await this.#command("Status 11")).get("StatusSTS")));
   }

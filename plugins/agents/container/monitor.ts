@@ -87,6 +87,10 @@ async function describeExit(ctx: Ctx, container: Container, timeoutMs: number): 
   return { failed: `The container has exited${how}${await lastOutput(ctx, container, timeoutMs)}`, final: true };
 }
 
+/**
+ * The container's state, from Podman and from its first process. If they disagree on whether it runs, the process
+ * counts. `wasStarted` tells a failure from a stop: the container was started since the last stop or boot.
+ */
 export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
   const podmanMs = timeoutMs * PODMAN_SHARE;
   const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);

@@ -41,6 +41,7 @@ export type Health = "running" | ResourceReport | { readonly failed: string };
 
 export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<Health> {
   const name = `${mount.source} on ${mount.directory}`;
+  // A mount on top is harmless only if it shows the same files.
   const visible = mountOf(mounts, mount.directory);
   if (
     visible !== undefined &&

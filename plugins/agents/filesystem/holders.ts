@@ -14,7 +14,10 @@ export function ownsDisk(params: Parameters, mounts: readonly Mount[], mount: Mo
   return !isBind(params) && isOnDisk(mount) && !isSystemDisk(mounts, mount);
 }
 
-/** A mount of another subvolume of the same disk, which may be a separate resource. */
+/**
+ * Any remaining mount of the same disk (root `/`). After the resource's unmount, that is another subvolume, which may
+ * be a separate resource.
+ */
 export function siblingOf(mounts: readonly Mount[], mount: Mount): Mount | undefined {
   return mounts.find((other) => isViewOf(other, { ...mount, root: "/" }));
 }

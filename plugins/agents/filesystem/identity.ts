@@ -1,7 +1,7 @@
 // Identifies the resource's own mount: its device on its directory. Any other mount there is foreign.
 //
-// An identified mount is recorded, because the name of a disk disappears when the disk fails, which is when it must be
-// unmounted.
+// An identified mount is recorded in `ctx.state`, because the name of a disk disappears when the disk fails, which is
+// when it must be unmounted.
 
 import { AgentError, systemCalls } from "systole/sdk";
 import { type Ctx, type Parameters, TOLERANT } from "./manifest.ts";

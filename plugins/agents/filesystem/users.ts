@@ -113,6 +113,7 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
   const check = async (link: string) => (await leadsToMount(ctx, mount, link)) || elsewhere.add(link);
   while (checked.length > 0) await Promise.all(checked.splice(0, CALLS_AT_A_TIME).map(check));
 
+  // A process is a user unless all its links are known to lead elsewhere. A link beyond the limit stays unchecked.
   return [...links].filter(([, ofProcess]) => ofProcess.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
 }
 

@@ -9,7 +9,10 @@ const SS_TIMEOUT_MS = 2_000;
 /** For a call without a deadline. */
 const MAX_LIFETIME_MS = 3_600_000;
 
-/** Resolves with the number of connections that `ss` lists. A failure is only logged: a failed stop fences the node. */
+/**
+ * Lists the address's TCP connections, and with `K` resets them. Resolves with the number that `ss` shows. A failure is
+ * only logged: a failed stop fences the node.
+ */
 async function runSs(ctx: Ctx, options: "-Htn" | "-HKtn", { local }: Present): Promise<number> {
   const timeoutMs = Math.ceil(Math.min(SS_TIMEOUT_MS, ctx.remainingMs() / 10));
   const source = local.includes(":") ? `[${local}]` : local;

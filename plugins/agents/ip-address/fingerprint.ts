@@ -23,6 +23,10 @@ function asDigits(address: string): string {
     .join("");
 }
 
+/**
+ * Whether the interface has the address, ready for use. In /proc/net/if_inet6, column 0 is the address, 4 its flags,
+ * and 5 the interface.
+ */
 function hasVersion6(list: string, { local }: Address, device: string): boolean {
   const digits = asDigits(local);
   const fields = list

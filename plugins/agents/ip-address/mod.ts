@@ -36,7 +36,7 @@ const FIRST_REPEAT_MS = 200;
 /** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
 const healthyFingerprints = new Map<string, string>();
 /** The resources whose next monitor is a read-back: the one with which the node verifies a start or stop. */
-const changed = new Set<string>();
+const awaitsReadBack = new Set<string>();
 
 function presentOf(found: Interface | undefined, addresses: readonly Address[]): readonly Address[] {
   return addresses.filter((address) => find(found, address) !== undefined);
@@ -84,7 +84,11 @@ async function adopt(ctx: Ctx, found: Interface, addresses: readonly Address[], 
   await noteStart(ctx, found, nodes, found.hasNeighbours && ofVersion(addresses, 4).length > 0);
 }
 
-/** Checks everything, and sends due announcements. At least one address is on the interface. */
+/**
+ * Checks everything, and sends due announcements. At least one address is on the interface. `nodes`: the online nodes,
+ * since one that rejoins makes an announcement due. A "link" is an address that the cluster itself communicates through
+ * (cluster-link.ts).
+ */
 async function fullMonitor(
   ctx: Ctx,
   found: Interface,
@@ -121,7 +125,10 @@ async function fullMonitor(
   return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
-/** Whether the addresses belong on this node now. An administrator may have moved them during maintenance. */
+/**
+ * Whether the addresses belong on this node now, so that a missing one may be added again. That is not known during and
+ * right after a maintenance, when an administrator may have moved them, nor in a probe.
+ */
 async function isHolder(ctx: Configured, isReadBack: boolean): Promise<boolean> {
   const { cluster, node, placement, schedule } = ctx;
   if (placement?.isUnmanaged !== false || placement.wasUnmanaged || !(await isSetUp(ctx))) return false;
@@ -155,15 +162,17 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   const addresses = readAddresses(params.address, params.prefix);
 
   // A move waits for the read-backs of the stop and the start, so these skip the fingerprint.
-  const isReadBack = changed.delete(resource);
+  const isReadBack = awaitsReadBack.delete(resource);
   // Requested together, so that the node wakes only once. That costs more than the reads themselves.
-  const [nodes, quick] = await Promise.all([
+  const [nodes, fingerprint] = await Promise.all([
     onlineNodes(ctx),
     isReadBack || params.source || params.device === undefined
       ? undefined
       : readFingerprint(fs, addresses, params.device),
   ]);
-  const now = quick && `${quick} ${nodes}`;
+  // Fast path: no program runs if the kernel's files (fingerprint.ts) and the online nodes are as they were at the last
+  // healthy monitor.
+  const now = fingerprint && `${fingerprint} ${nodes}`;
   if (now !== undefined && now === healthyFingerprints.get(resource) && !isProbeDue(resource)) return "running";
   healthyFingerprints.delete(resource);
 
@@ -268,14 +277,14 @@ export default defineResourceAgent({
     if (refusal !== undefined) throw new AgentError("not-configured", refusal);
 
     noteFloating(addresses);
-    changed.add(ctx.resource);
+    awaitsReadBack.add(ctx.resource);
     await addAddresses(onDevice(ctx, found.name), found, addresses, nodes);
   },
   async stop(configured) {
     const { params, resource, run } = configured;
     if (isIncomplete(params)) return;
     const addresses = readAddresses(params.address, params.prefix);
-    changed.add(resource);
+    awaitsReadBack.add(resource);
     await noteStop(configured);
 
     for (const device of await devicesOf(configured, addresses)) {

@@ -90,6 +90,7 @@ async function claimRoutes(
   const known = new Set(before.map(keyOf));
   const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
   const wanted = routes.filter((route) => !comesFrom(route, local) && isWanted(route));
+  // The first token of a route is its destination.
   if (claim === "check") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
 
   // A deleted route is forgotten, so that no stop restores it.
@@ -125,6 +126,7 @@ export async function releaseSource(ctx: Ctx, found: Interface, addresses: reado
     const lost = isDropped ? missingOf(before, routes) : [];
     for (const route of [...routes.filter((one) => comesFrom(one, local)), ...lost]) {
       const known = before.find((one) => keyOf(one) === keyOf(route));
+      // A kernel route gets the source that the kernel would give it, and any other the one that it had before.
       const source = kernelSourceOf(route, found) ?? (known && sourceOf(known));
       let problem = await writeRoute(run, device, route, source);
       // The former source address may be gone by now. Without a source, the kernel chooses one.

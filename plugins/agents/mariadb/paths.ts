@@ -58,9 +58,9 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   const started = (await ctx.daemon.adopt()).identity && (await storedLayout(ctx));
   const configured = settings?.layout ?? (await configuredLayout(ctx));
   // If the option file names another directory than the recorded one, a start is refused, so list the recorded one.
-  const used = configured && (await otherDataDirectory(ctx, configured).catch(note));
-  const directories = used ? [used] : configured?.directories;
-  const dataDirectory = started?.dataDirectory ?? used ?? configured?.dataDirectory;
+  const recorded = configured && (await otherDataDirectory(ctx, configured).catch(note));
+  const directories = recorded ? [recorded] : configured?.directories;
+  const dataDirectory = started?.dataDirectory ?? recorded ?? configured?.dataDirectory;
   const tables = dataDirectory ? await externalTables(ctx, dataDirectory).catch(note) : [];
 
   const [incomplete] = problems;

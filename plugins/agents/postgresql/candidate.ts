@@ -59,6 +59,7 @@ export async function monitorCandidate(
   const record = await readRecord(ctx.record);
   if (record?.rival !== undefined) await reconfigure(ctx, await upstreamSettings(ctx, undefined));
 
+  // The position is final only once the standby has read all of its own WAL (`isSettled`).
   const own = reading?.isSettled === true ? await withAncestors(ctx, positionOf(reading)) : undefined;
   if (reading === undefined || own === undefined || !(await mayStand(ctx, own))) {
     await ctx.schedule.recheck(RECHECK_MS);

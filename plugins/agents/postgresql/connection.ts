@@ -37,7 +37,10 @@ export async function isReplayAsleep(ctx: Ctx): Promise<boolean> {
   return true;
 }
 
-/** Whether the replay waits for WAL from elsewhere, as after a rewind, or in a slow `restore_command`. */
+/**
+ * Whether the replay waits for WAL from elsewhere, as after a rewind, or in a slow `restore_command`. False for data
+ * that may have writes of its own (`written`) until its server answers, because only then can its WAL be compared.
+ */
 async function awaitsWal(ctx: Ctx, reading: Reading | undefined): Promise<boolean> {
   if (reading === undefined) return (await provenanceOf(ctx)) !== "written" && (await isReplayAsleep(ctx));
   return (
@@ -52,6 +55,7 @@ async function awaitsWal(ctx: Ctx, reading: Reading | undefined): Promise<boolea
 async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<boolean> {
   try {
     const diagnosis = await diagnose(ctx, primary.node, replayedPosition(reading));
+    // A standby that is still reading WAL of its own may yet reach what the primary has retained.
     return diagnosis === "compatible" || (diagnosis === "wal-removed" && !reading.isSettled);
   } catch (error) {
     if (!(error instanceof AgentError) || error.code !== "generic") throw error;

@@ -36,7 +36,10 @@ const RETRY_MS = 15_000;
 
 type Transfer = "rewinding" | "copying";
 
-/** Waits for the operator, because the data directory holds another database than the record names. */
+/**
+ * Waits for the operator, because the data directory holds another database than the cluster's record names. If this
+ * node was the last primary and has stopped cleanly (`isClosed`), the new database may be meant to replace the old one.
+ */
 export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
   const problem = `${ctx.params.dataDirectory} holds another database.`;
   const record = await readRecord(ctx.record);
@@ -77,6 +80,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
     ctx.log.warn(`The slots ${slots} do not survive the rewind. Their consumers may have read discarded WAL.`);
 
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
+  // From here on, the data counts as incomplete. A new standby.signal will show that pg_rewind has succeeded.
   await userFiles(ctx).unlink(`${dataDirectory}/standby.signal`);
   await ctx.state.set(HALF_COPIED, "yes");
   await recordHighWater(ctx, undefined);

@@ -84,7 +84,11 @@ async function checkForOtherStart(ctx: Ctx): Promise<void> {
   if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
 }
 
-/** Whether this is the data of the record's primary, as after a restart by hand. */
+/**
+ * Whether this is the data of the primary that the cluster's record names, as after a restart by hand. Its writes then
+ * continue the recorded history, and compete with no other node's. While a promotion is unverified, its timeline is not
+ * final, and is not compared.
+ */
 async function continuesRecord(ctx: Ctx, record: ReplicationRecord, control: Control): Promise<boolean> {
   const { database, checkpoint, isShutDown } = control;
   if (record.primary !== ctx.node || (await provenanceOf(ctx)) !== undefined) return false;
@@ -98,6 +102,12 @@ async function continuesRecord(ctx: Ctx, record: ReplicationRecord, control: Con
 /**
  * Notes what has happened to the data. Must precede each start of a server, which erases the evidence. `isRunning`: a
  * server runs on the data now.
+ *
+ * - Data that was restored, or a former primary's that someone has started, becomes `unexplained`, and is not elected.
+ * - Data that has run as a primary outside the cluster becomes `written`, which stops elections until an operator
+ *   chooses.
+ * - The exception is the recorded primary's own data. If it was shut down cleanly, the end of its WAL is recorded, as
+ *   after a stop by the cluster.
  */
 export async function examineData(ctx: Ctx, control: Control, isRunning = false): Promise<void> {
   const restoredAtMs = await checkControlFile(ctx);
@@ -110,6 +120,7 @@ export async function examineData(ctx: Ctx, control: Control, isRunning = false)
   if (!(await continuesRecord(ctx, record, control))) return await noteUnknownWrites(ctx);
 
   const { history, offset } = control.checkpoint;
+  // `offset` is where the shutdown checkpoint begins. With `+ 1`, a successor must have that record too.
   if (control.isShutDown && offset >= record.floor)
     await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
 }

@@ -38,12 +38,19 @@ async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefin
     return true;
   const own = { database, ...(needed.offset === 0 ? checkpoint : needed) };
   const diagnosis = primary && (await diagnose(ctx, primary.node, own).catch(() => undefined));
+  // Each of these means that the standby has WAL that the primary's history lacks.
   return diagnosis === "diverged" || diagnosis === "diverged-long-ago" || diagnosis === "namesake";
 }
 
 /**
- * If a standby has exited because of its data, restarts it, and copies it again if that has not helped. Undefined for
- * any other exit. `ended`: how the server exited; undefined after a stop.
+ * Repairs a standby that has exited because of its data. `ended`: how the server exited; undefined after a stop. The
+ * cheapest remedy comes first:
+ *
+ * - If the directory of one of the primary's tablespaces is missing here, the instance waits for it.
+ * - Otherwise it restarts, once for each set of the primary's limits, such as `max_connections`.
+ * - If it exits again, its data is copied from a confirmed primary, unless it is a new copy that has never streamed.
+ *
+ * Undefined for any other exit, and if no remedy is left.
  */
 export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): Promise<ResourceReport | undefined> {
   if (ended === undefined || !(await hasData(ctx)) || !(await isStandby(ctx))) return undefined;
@@ -70,6 +77,7 @@ export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): P
 
   if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return undefined;
   if ((await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
+  // The primary runs without this data's own writes, so they need not stop elections any longer.
   if ((await provenanceOf(ctx)) === "written") await noteSuperseded(ctx);
   return await replaceData(ctx, `the standby cannot replay its WAL. ${ended}`);
 }

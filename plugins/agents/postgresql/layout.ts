@@ -98,6 +98,7 @@ export async function renameProblem(ctx: Ctx, path: string): Promise<string | un
 async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Promise<Directory> {
   const path = await realPath(ctx, source.location);
   const problem = await renameProblem(ctx, path);
+  // The WAL or a tablespace. An empty directory that cannot be renamed, such as a mount point, is filled in place.
   if (source.link !== "") {
     const entries = await entriesOf(ctx, path);
     if (problem !== undefined && entries.length === 0 && (await canWrite(ctx, path)))

@@ -80,12 +80,14 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   const claimed = await readRecord(ctx.record);
   if (claimed?.primary === ctx.node && claimed.isUnverified) await confirmPromotion(ctx, claimed);
 
+  // Whether commits may wait for a standby. Without the parameter, the server's own configuration decides that.
   const mayWait = (hasReceiver: boolean) => ctx.params.synchronous === undefined || waitsFor(ctx, hasReceiver);
   const archive = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
   const notice = { ...archive, ...(await serverNotice(ctx)) };
   const { report, record, hasReceiver } = await supervise(ctx, await measurePrimary(ctx, reading), { mayWait, notice });
   if (record?.primary !== ctx.node || "failed" in report) return report;
 
+  // The record named another node before `supervise`, so that has just adopted a promotion by hand.
   if (claimed !== undefined && claimed.primary !== ctx.node) await takeOverBacklog(ctx, reading, claimed);
   await recordPrimaryStart(ctx);
   await recordForks(ctx, reading);
@@ -111,6 +113,7 @@ export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
     if (!wasServing || (await readRecord(ctx.record))?.primary !== ctx.node || (await isStandby(ctx))) return;
     const control = await readControl(ctx);
     const { history, offset } = control.checkpoint;
+    // `offset` is where the shutdown checkpoint begins. With `+ 1`, a successor must have that record too.
     if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
   } catch (error) {
     // The server has stopped, and a failed stop would fence the node.

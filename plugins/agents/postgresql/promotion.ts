@@ -31,7 +31,10 @@ const WAKE_AFTER_MS = 5 * POLL_MS;
 const NEW_TIMELINE = `SELECT t || E'\\n' || ${walFileSql("t || '.history'")}
 FROM (SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) t WHERE NOT pg_is_in_recovery()) promoted`;
 
-/** The number of standbys that the first commits wait for. */
+/**
+ * The number of standbys that the first commits wait for. None receives yet (`false`), so with `synchronous=preferred`
+ * it is 0.
+ */
 function firstAcks(ctx: Ctx, standbyNames: string): number {
   return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, false));
 }
@@ -116,33 +119,39 @@ async function untilPromoted(ctx: Ctx, claimed: ReplicationRecord): Promise<void
   });
 }
 
-/** Promotes a standby that has read all of its WAL. */
+/**
+ * Promotes a standby that has read all of its WAL: lets it replay everything, claims the role and a timeline in the
+ * record, calls pg_promote, and confirms the claim. The timeline must be one that no other node has used
+ * (timelines.ts).
+ */
 export async function promote(ctx: Ctx, received: Reading): Promise<void> {
   await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, false)));
   const last = await readRecord(ctx.record);
-  const known = laterHistory(await newestHistory(ctx), received.history);
+  const newestLocal = laterHistory(await newestHistory(ctx), received.history);
 
   // If a newer timeline has a history file here, or the replay is paused, restart the server pinned to its own
   // timeline.
-  const unpinned = known === received.history ? await untilReplayed(ctx, received) : undefined;
+  const unpinned = newestLocal === received.history ? await untilReplayed(ctx, received) : undefined;
   const replayed = unpinned ?? (await replayPinned(ctx, received.history));
+  // An incomplete replay is an error, unless an operator has accepted a loss.
   if (!(await isAccepted(ctx, last))) await verifyReplay(ctx, replayed, received.offset);
   await inheritBacklog(ctx, replayed, last);
 
-  // Only the node that claimed a timeline can know that it never began.
-  const isUnused = last?.isUnverified === true && last.primary === ctx.node && last.history > known;
+  // If this node's last promotion failed before its timeline began, that number is used again. Only the node that
+  // claimed a timeline can know that it never began.
+  const isUnused = last?.isUnverified === true && last.primary === ctx.node && last.history > newestLocal;
   const reusable = isUnused && !(await provenanceOf(ctx)) ? last.history : undefined;
   const forks = forksOf(last, received.database).filter(({ history }) => history !== reusable);
   const claimed = await claimPrimary(ctx, await withAncestors(ctx, positionOf(received)), {
-    nextHistory: (used = known) => (used === reusable ? used : nextHistory(laterHistory(used, known))),
+    nextHistory: (used = newestLocal) => (used === reusable ? used : nextHistory(laterHistory(used, newestLocal))),
     acks: firstAcks(ctx, received.standbyNames),
     details: { floor: replayed.applied, forks, isUnverified: true },
   });
 
   // The claim has skipped timelines that other nodes have used. Their history files make PostgreSQL skip them too.
-  if (claimed.history > nextHistory(known)) {
+  if (claimed.history > nextHistory(newestLocal)) {
     if (unpinned !== undefined) await replayPinned(ctx, received.history);
-    await inheritHistories(ctx, replayed, await restoreHistories(ctx, known, claimed.history, forks));
+    await inheritHistories(ctx, replayed, await restoreHistories(ctx, newestLocal, claimed.history, forks));
   }
   await createSlots(ctx, claimed, last);
   await recordPrimaryStart(ctx);

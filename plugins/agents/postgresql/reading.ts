@@ -105,7 +105,7 @@ const ARCHIVER = `CASE WHEN current_setting('archive_mode') = 'on' THEN json_bui
   'retainedFrom', (SELECT restart_lsn - '0/0' FROM pg_replication_slots WHERE slot_name = '${ARCHIVE_SLOT}')) END`;
 
 /**
- * The query for a `Reading`.
+ * The query for a `Reading`. In it and its parts, `r` is true on a standby, and `- '0/0'` turns an LSN into bytes.
  *
  * `isStreaming`: a receiver reports streaming before the primary has agreed, so it must also have received something.
  *

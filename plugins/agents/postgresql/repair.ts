@@ -36,8 +36,12 @@ async function mayStillGetWal(ctx: Ctx, diagnosis: Diagnosis): Promise<boolean> 
 }
 
 /**
- * Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts
- * connections.
+ * Starts the repair that a standby needs, or returns why it does not stream. `received`: the end of its WAL; undefined
+ * until it accepts connections. upstream.ts explains the diagnoses.
+ *
+ * - Another database waits for the operator.
+ * - Compatible data is not changed. The primary gets a slot for it, and is advanced if the standby must see a fork.
+ * - Any other data is rewound or copied, but only from a primary whose promotion the cluster has confirmed.
  */
 export async function repair(
   ctx: Ctx,
@@ -65,6 +69,7 @@ export async function repair(
 
     await recordAbandonedTimeline(ctx, replayed);
     const isBehind = diagnosis === "wal-removed";
+    // Data that is more than merely behind is not elected from now on, and does not stop elections either.
     if (!isBehind || (await provenanceOf(ctx)) !== undefined) await noteSuperseded(ctx);
     const why = isBehind ? "has removed WAL that this standby needs" : "has another history";
     return await replaceData(ctx, `${primary.node} ${why}.`);

@@ -40,7 +40,8 @@ export async function replayPinned(ctx: Ctx, history: string): Promise<Reading> 
   const pinned = [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"];
   await startStandby(ctx, [...pinned, ...(await raisedLimits(ctx))]);
   await untilReady(ctx);
-  // The replay pauses at each limit that the primary has raised. The next start takes the new limit over.
+  // The replay pauses wherever the primary has raised a limit such as `max_connections`. The next start takes the new
+  // value over.
   return (await untilReplayed(ctx, await read(ctx))) ?? (await replayPinned(ctx, history));
 }
 
@@ -50,6 +51,7 @@ export async function verifyReplay(ctx: Ctx, { history, applied }: Reading, rece
   const end = await readRecordEnd(ctx, { history, offset: applied }, await readControl(ctx));
   if (end !== undefined && end > received) return;
 
+  // Bar this data from further elections (shared/replication/provenance.ts).
   await setProvenance(ctx, "unexplained");
   const range = `received WAL up to ${lsnOf(received)}, but can replay it only up to ${lsnOf(applied)}`;
   throw new AgentError("generic", `Not promoted: PostgreSQL has ${range}. See the server's log.`);

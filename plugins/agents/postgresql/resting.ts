@@ -45,7 +45,16 @@ async function otherPositions(ctx: Ctx, { database }: Position): Promise<readonl
   );
 }
 
-/** The end of the WAL, if the data may continue its timeline: no other copy has, or can have, anything after it. */
+/**
+ * The end of the WAL, if the data may continue its timeline: no other copy has, or can have, anything after it.
+ * Otherwise two different sequences of WAL would share one timeline. All of this must hold:
+ *
+ * - The data was shut down cleanly, is no backup, and has not resumed from this checkpoint before.
+ * - No other node has published a later position.
+ * - If the cluster's record is of this database, it names this node and timeline, knows of no rival primary, and
+ *   demands no more WAL (`floor`). Unless it shows the clean stop (`isClosed`), the data must also show no change from
+ *   outside the cluster, and no rollback.
+ */
 export async function resumablePosition(ctx: Ctx, control: Control): Promise<Position | undefined> {
   const { database, checkpoint, isShutDown } = control;
   if (!isShutDown || (await ctx.state.get(RESUMED)) === nameOf(control)) return undefined;

@@ -26,6 +26,7 @@ const CONTROL_TIME = "control-time";
 export const LAUNCHED_WITH = "launched-with";
 const POLL_MS = 10;
 
+/** The arguments that name the configuration file, if the parameter is set: `prefix`, and then `option=FILE`. */
 export function configurationFile({ params }: Ctx, prefix: readonly string[], option: string): readonly string[] {
   return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
 }
@@ -48,7 +49,10 @@ export async function awaitsTargetedRecovery(ctx: Ctx): Promise<boolean> {
   return (await Promise.all(TARGETS.map((name) => configuredValue(ctx, name)))).some((value) => value !== "");
 }
 
-/** Options that raise settings to the primary's values, because a standby refuses to start with lower ones. */
+/**
+ * Options that raise limits such as `max_connections` to the primary's values, which the control file has. A standby
+ * refuses to start with lower ones.
+ */
 export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
   const options = [...(await readControl(ctx)).limits].map(async ([name, needed]) =>
     Number.parseInt(await configuredValue(ctx, name), 10) < needed ? [`--${name}=${needed}`] : [],

@@ -26,7 +26,7 @@ export const SILENT_SINCE = "silent-since";
  * The settings of each session. As options of the connection, they outrank those of the server, the database and the
  * role.
  */
-const PINNED = [
+const SESSION_SETTINGS = [
   "default_transaction_isolation=read\\ committed",
   "default_transaction_read_only=off",
   "role=none",
@@ -87,6 +87,10 @@ export function withShortestTimeouts(ctx: Ctx): Ctx {
   return Number.isFinite(reservedMs) ? { ...ctx, remainingMs: () => ctx.remainingMs() - reservedMs } : ctx;
 }
 
+/**
+ * The timeout of a local login. It is the shortest for a server that a monitor has given up, and longer than usual for
+ * one whose logins have been timing out, since that server may be merely slow.
+ */
 async function loginTimeoutS(ctx: Ctx): Promise<number> {
   if ((await ctx.state.get(HUNG)) !== undefined) return MIN_TIMEOUT_S;
   const isSilent = (await ctx.state.get(SILENT_SINCE)) !== undefined;
@@ -95,7 +99,7 @@ async function loginTimeoutS(ctx: Ctx): Promise<number> {
 
 async function psql(ctx: Ctx, connection: string, text: string, overrides: readonly string[] = []) {
   const { binaries, user } = ctx.params;
-  const settings = [...PINNED, `statement_timeout=${timeoutS(ctx, 1 / 4, MAX_TIMEOUT_S)}s`, ...overrides];
+  const settings = [...SESSION_SETTINGS, `statement_timeout=${timeoutS(ctx, 1 / 4, MAX_TIMEOUT_S)}s`, ...overrides];
   const env = { LC_ALL: "C", PGOPTIONS: settings.map((setting) => `-c ${setting}`).join(" ") };
   const args = ["-XAtq", "-d", connection, "-c", text];
   const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, args, { user, env, allowFailure: true });
@@ -123,6 +127,10 @@ async function contextSwitches({ daemon, fs }: Ctx): Promise<string | undefined>
   return status?.match(/ctxt_switches:\s*\d+/g)?.join();
 }
 
+/**
+ * Classifies a failed login by the answer of pg_isready. If there is none, a prompt failure means that the server is
+ * not ready or has no socket. Otherwise the postmaster's context switches tell a busy server from a frozen one.
+ */
 async function whyNoConnection(ctx: Ctx): Promise<Unavailability> {
   const { socket, port } = ctx.params;
   const switches = await contextSwitches(ctx);

@@ -94,7 +94,12 @@ async function abandonArchiver(ctx: Ctx, exitsWithin: ExitWait): Promise<void> {
   }
 }
 
-/** Waits until the server has exited, or has made no progress for `killAfter`. */
+/**
+ * Waits until the server has exited, or has made no progress for nearly `killAfter`; the caller's last stop adds
+ * `RENEWED_GRACE_MS`. A shrinking queue of the archiver counts as progress. Connections other than the `spared` pids
+ * are closed after a grace period. If the stop is urgent, they get none, and the archiver is abandoned once the
+ * shutdown checkpoint is written.
+ */
 async function watchShutdown(
   ctx: Ctx,
   exitsWithin: ExitWait,

@@ -1,5 +1,8 @@
 // Monitors a running PostgreSQL standby that has a primary: connects it, and reports on its replication. With
 // `mayRepair`, which only recurring monitors have, it may also restart, rewind or copy the standby.
+//
+// "The record" is the cluster's record of the last primary; docs/internals/replication.md explains it. The "high-water
+// mark" is a position that this node's data is known to have reached. Data behind it is not elected.
 
 import type { ResourceReport } from "systole/sdk";
 import { recordContact } from "../shared/replication/contact.ts";
@@ -45,7 +48,7 @@ const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
  * Makes restored data trusted again once it reaches the primary's current offset, by recording that offset as its
  * high-water mark.
  */
-async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
+async function trustOnceCaughtUp(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
   const offset = await sql(ctx, "SELECT pg_current_wal_flush_lsn() - '0/0'", primary.node).catch(() => undefined);
   if (offset === undefined) return;
   await recordHighWater(ctx, { ...own, offset: Number(offset) });
@@ -69,7 +72,7 @@ async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary
 async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean) {
   const replayed = replayedPosition(reading);
   for (const key of [UNPROVEN, RESTARTED]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);
-  if ((await provenanceOf(ctx)) !== undefined) await setTarget(ctx, primary, replayed);
+  if ((await provenanceOf(ctx)) !== undefined) await trustOnceCaughtUp(ctx, primary, replayed);
   if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
 
   if (mayRepair) {
@@ -126,44 +129,56 @@ async function monitorOutdated(ctx: Ctx, reading: Reading, primary: Peer, mayRep
   return { ...(await monitorStreaming(ctx, reading, primary, false)), degraded: problem };
 }
 
-/** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
+/**
+ * Monitors a standby that has a primary. `reading`: undefined until the server accepts connections. Data is changed
+ * only with `mayRepair`.
+ *
+ * A standby whose settings do not name this primary is connected first, if its WAL is compatible (connection.ts). One
+ * that still replays its own WAL is reported as recovering. One that does not stream is repaired (repair.ts), but not
+ * while it has just been connected, or is still in sync.
+ */
 export async function monitorFollower(
   ctx: Ctx,
   reading: Reading | undefined,
   primary: Peer,
   mayRepair: boolean,
 ): Promise<ResourceReport> {
-  const isCurrent = await isFollowing(ctx, primary);
-  if (!isCurrent && reading !== undefined && (await isStreamingFrom(ctx, primary, reading)))
+  const hasCurrentSettings = await isFollowing(ctx, primary);
+  if (!hasCurrentSettings && reading !== undefined && (await isStreamingFrom(ctx, primary, reading)))
     return await monitorOutdated(ctx, reading, primary, mayRepair);
 
-  const link = isCurrent ? undefined : await connect(ctx, primary, reading);
+  const link = hasCurrentSettings ? undefined : await connect(ctx, primary, reading);
   if (link === "incompatible" && reading !== undefined)
     return await monitorIncompatible(ctx, reading, primary, mayRepair);
 
-  const isNew = link === "connected";
+  const isJustConnected = link === "connected";
   // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the
   // state after the reconnect.
-  if (isNew && !mayRepair && reading?.isStreaming === true) {
+  if (isJustConnected && !mayRepair && reading?.isStreaming === true) {
     await ctx.sleep(RECONNECT_MS);
     return await monitorFollower(ctx, await readIfReady(ctx), primary, mayRepair);
   }
   if (reading?.isSettled !== true) {
     await ctx.promotionScore(SCORES.never);
     await ctx.schedule.recheck(RECHECK_MS);
-    return (mayRepair && !isNew && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
+    return (
+      (mayRepair && !isJustConnected && reading === undefined ? await repairUnready(ctx, primary) : undefined) ??
+      RECOVERING
+    );
   }
 
+  // Slots for standbys are left from its time as the primary, and would only retain WAL.
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
   const replayed = replayedPosition(reading);
-  const isStreaming = reading.isStreaming && !isNew;
+  const isStreaming = reading.isStreaming && !isJustConnected;
   await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
   const record = await readRecord(ctx.record);
-  // A standby that was started in a fixed timeline (pinned) reaches the primary's timeline only by a restart.
-  const isLeftOut = reading.isPinned && record?.primary === primary.node && record.history !== reading.history;
-  if (mayRepair && isLeftOut && !(await isLeftBehind(ctx, await readControl(ctx))))
+  // A standby that was started in a fixed timeline (pinned) reaches the primary's timeline only by a restart. That is
+  // useless while the newest timeline here does not contain its data (`isLeftBehind`): it would be pinned again.
+  const isPinnedElsewhere = reading.isPinned && record?.primary === primary.node && record.history !== reading.history;
+  if (mayRepair && isPinnedElsewhere && !(await isLeftBehind(ctx, await readControl(ctx))))
     return (await bringUp(ctx)) ?? RECOVERING;
 
   // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
@@ -174,7 +189,7 @@ export async function monitorFollower(
   if (mayRepair && isAwaited) await unblockReplay(ctx, reading);
 
   const outcome =
-    mayRepair && !isInSync && !isNew
+    mayRepair && !isInSync && !isJustConnected
       ? await repair(ctx, primary, replayed, reading.offset)
       : `It is not connected to ${primary.node}.`;
   if (typeof outcome !== "string") return outcome;

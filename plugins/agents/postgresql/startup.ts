@@ -90,7 +90,8 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   // It connects only once it has replayed its own WAL, and that has been compared with the primary's.
   const upstream = await upstreamSettings(ctx, undefined);
   await stopServer(ctx);
-  // Concurrently, because clients wait for the restart of a demoted primary.
+  // Concurrently, because clients wait for the restart of a demoted primary. `limits`: options that raise settings to
+  // the primary's. `isPinned`: the newest timeline here does not contain the data, so the server must stay in its own.
   const [limits, isPinned] = await Promise.all([
     raisedLimits(ctx),
     removeUnusedHistories(ctx).then(() => isLeftBehind(ctx, control)),

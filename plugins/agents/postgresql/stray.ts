@@ -56,6 +56,7 @@ export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> 
 
   if (holder === "server") {
     ctx.log.warn(`Stopping a server on ${dataDirectory} that the cluster has not started.`);
+    // Note what it may have written, now that it runs (`true`), and again below once it has exited.
     await examineStrayServer(ctx, true);
     await requestShutdown(ctx, "fast", graceMs);
     if ((await lockHolder(ctx)) === "server") await requestShutdown(ctx, "immediate", gracePeriodMs(ctx, IMMEDIATE_MS));

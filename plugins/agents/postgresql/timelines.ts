@@ -25,7 +25,7 @@ import { FIRST_HISTORY, formatHistory, historyOf, type Point, parseHistory, time
 
 /** State key: the timelines whose files were written for a promotion that may not have happened. */
 const RESTORED_HISTORIES = "restored-histories";
-/** Limited by the size of an attribute. */
+/** How many ancestors a position lists. It is published in an attribute, whose size is limited. */
 const MAX_ANCESTORS = 8;
 
 export function nextHistory(history: string): string {
@@ -48,6 +48,7 @@ export async function newestHistory(ctx: Ctx): Promise<string> {
  */
 export async function isLeftBehind(ctx: Ctx, { database, checkpoint, needed }: Control): Promise<boolean> {
   const history = await newestHistory(ctx);
+  // `needed` is the point up to which recovery must replay to be consistent, with offset 0 if there is none.
   const points = [checkpoint, ...(needed.offset > 0 ? [needed] : [])].filter((point) => point.history < history);
   if (points.length === 0) return false;
 

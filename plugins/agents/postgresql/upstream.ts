@@ -30,6 +30,10 @@ const Upstream = Type.Object({
  */
 const TAIL_BYTES = 4_096;
 
+/**
+ * The query for an `Upstream`. In it, `t` is the timeline, `s` the size of a segment, `o` the offset of the standby's
+ * last byte, and `n` the number of bytes to compare, which stay within that byte's segment.
+ */
 function upstreamSql(offset: number): string {
   const hex = (number: string) => `upper(lpad(to_hex(${number}), 8, '0'))`;
   return `SELECT json_build_object('database', (pg_control_system()).system_identifier::text, 'history', t,

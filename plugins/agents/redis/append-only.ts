@@ -67,7 +67,10 @@ async function countTimestamps(ctx: Ctx, manifest: string, tailBytes: number, ep
   return Math.max(0, Math.floor(writtenAtMs / 1_000) - epochSeconds) + 1;
 }
 
-/** The position of a server that has restarted with this marker. */
+/**
+ * The position of a server that has restarted with this marker: the offset at the last reading, plus what the file has
+ * grown by since. It is just the marker's if the stored size belongs to another marker, or the file was rewritten.
+ */
 export async function positionAfter(ctx: Ctx, marker: Position, { appendOnlyFile }: Server): Promise<Position> {
   const [history, offset, bytes, epochSeconds, readOffset = offset] =
     (await ctx.state.get(MARKED_SIZE))?.split(" ") ?? [];

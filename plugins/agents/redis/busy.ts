@@ -34,6 +34,7 @@ const ADVICE: Readonly<Record<Unavailability, string>> = {
 export async function readActivity({ fs }: Ctx, pid: number): Promise<{ cpuTicks: number; waitsForDisk: boolean }> {
   const stat = (await fs.readText(`/proc/${pid}/stat`)) ?? "";
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  // `fields` begins with the state, field 3 of proc(5). These two are `utime` and `stime`.
   const [user = 0, system = 0] = fields.slice(11, 13);
   return { cpuTicks: Number(user) + Number(system), waitsForDisk: fields[0] === "D" };
 }
@@ -76,8 +77,9 @@ async function keepRole(ctx: Ctx, isBlocked: boolean): Promise<ResourceReport["s
 }
 
 /**
- * Whether a replica is in sync and follows this primary. A following replica publishes no term; one that is busy, or
- * whose own disk hangs, does.
+ * Whether a replica could take over: it is in sync, and follows this primary. That shows in its published notice
+ * (shared/replication/peers.ts), which has no `term` while it follows. A replica that is busy, or whose own disk hangs,
+ * publishes one.
  */
 async function hasSuccessor(ctx: Ctx): Promise<boolean> {
   const record = await readRecord(ctx.record);
@@ -102,7 +104,11 @@ export async function monitorHungDisk(
   return { state, detail, degraded: problem, ...(isBlocked && { unavailable: problem }) };
 }
 
-/** `workTicks`: the CPU time that the server has used during this monitor. */
+/**
+ * Monitors a server that has not served the agent. It fails if it is silent and uses no CPU time, or has served nobody
+ * for `MAX_BLOCKED_MINUTES`. Otherwise it is degraded, and keeps its role. `workTicks`: the CPU time that it has used
+ * during this monitor.
+ */
 export async function monitorBusy(
   ctx: Ctx,
   { kind, message }: Unavailable,

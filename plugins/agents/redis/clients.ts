@@ -39,7 +39,10 @@ export async function accessProblem(ctx: Ctx, redis: Connection, reading: Readin
   return `Redis refuses clients on other machines: it is in protected mode. Set \`requirepass\` in ${configuration}, and the parameter \`password\`.`;
 }
 
-/** No other machine can connect. That is no outage of a single server, which may have only local clients. */
+/**
+ * Whether this is a primary to which no other machine can connect. False for a single server, which may have only local
+ * clients. It is checked like a replica, so that not listening on a virtual IP does not count.
+ */
 export async function isCutOffPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<boolean> {
   if (!reading.isPrimary || (await readPeers(ctx)).length === 0) return false;
   return (await accessProblem(ctx, redis, { ...reading, isPrimary: false })) !== undefined;

@@ -27,6 +27,7 @@ async function readIncluded({ run }: Configured, path: string): Promise<string |
   return code === 0 || code === 1 ? stdout : undefined;
 }
 
+/** The files that match the wildcards of an `include`, sorted. As in a shell, a wildcard matches no leading dot. */
 async function expand({ run }: Configured, pattern: string): Promise<readonly string[]> {
   const names = pattern.split("/");
   const first = names.findIndex((name) => WILDCARD.test(name));

@@ -29,6 +29,7 @@ export async function recordStop({ state }: Ctx): Promise<void> {
   await state.set(STOPPED_AT, `${Math.ceil(Date.now() / 1_000)}`);
 }
 
+/** Bars the copy from elections. It never replaces `written`, the graver note that the copy has writes of its own. */
 async function noteUnexplained(ctx: Ctx): Promise<void> {
   if ((await provenanceOf(ctx)) !== "written") await setProvenance(ctx, "unexplained");
 }
@@ -44,7 +45,10 @@ export async function examineFiles(ctx: Ctx): Promise<void> {
   await ctx.state.remove(STOPPED_AT);
 }
 
-/** Called when no server runs. A replica that has ended during a maintenance may have been a primary before that. */
+/**
+ * Called when no server runs. A replica that has ended during a maintenance, without a stop by the cluster, may have
+ * been a primary before that, so its copy is barred from elections.
+ */
 export async function examineAbsence(ctx: Ctx): Promise<void> {
   await noteNoServer(ctx);
   if (!wasUnmanaged(ctx) || (await ctx.state.get(STOPPED_AT)) !== undefined || !(await hasBeenMember(ctx))) return;
@@ -66,6 +70,7 @@ export async function examineStrayServer(ctx: Ctx, redis: Connection): Promise<b
     return false;
   }
 
+  // Enter this node among those that ran a primary during the maintenance.
   if (wasUnmanaged(ctx)) await noteRunningPrimary(ctx, true);
   // The record's own primary has unknown writes only if it was started from older data.
   const isWritten = record.primary === ctx.node ? await hasRegressed(ctx, position) : await hasServedClients(redis);

@@ -24,7 +24,10 @@ export async function exists(ctx: Ctx, path: string, options: { readonly user?: 
   return (await statusOf(systemCalls(ctx), path, { ...options, followLinks: false })) !== undefined;
 }
 
-/** The server must not start yet, but will without an operator once there is a primary to copy, or room for it. */
+/**
+ * A reason why the server must not start yet, such as damaged data and no primary to copy from. The instance does not
+ * fail: it waits, and each monitor tries again (startup.ts).
+ */
 export class Obstacle extends AgentError {
   constructor(problem: string) {
     super("generic", problem);

@@ -20,21 +20,30 @@ const SAVE_POLLING = { interval: 50, timeoutMs: 2_000 };
 const RETRY_MS = 15_000;
 
 /**
- * Whether the copy may have writes that the primary lacks. `position` is its position, which must be in the record's
- * database.
+ * Whether the local data may have writes that the primary lacks. `position` must be in the database of the cluster's
+ * record. The answer is yes unless something proves otherwise, since a wrong no loses data:
+ *
+ * - Data that was changed outside the cluster (it has a provenance) may, unless a snapshot of it is kept already.
+ * - Data in the primary's own history has none. The last writes of a crashed primary do not count, because the
+ *   automatic failover has given them up.
+ * - Data in an ancestor of the primary's history has none if that ended with a clean stop, or the data ends before the
+ *   fork.
+ *
+ * See "The data outranks the record" in docs/internals/replication.md.
  */
 export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, reading: Reading, position: Position) {
   const provenance = await provenanceOf(ctx);
   if (provenance !== undefined) return provenance !== "kept";
 
-  // A restarted server without a marker has no position, so use its high-water mark.
+  // A restarted server without a marker (position.ts) has no position, so use the last one that a monitor has stored.
   const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;
   if (history === record.history || isFailedPrimary(record, ctx.node, history)) return false;
   const end = endOf(record, history);
   if (end === undefined) return true;
   if (end.isLossless) return false;
 
-  // After a restart, the offset is a lower bound. Only an election has compared it with the others.
+  // After a restart, the server has another replication id, and its offset is only a lower bound. That is trusted only
+  // if the fork comes from an automatic failover (`failedPrimary`), whose election has compared the offsets.
   return offset > end.offset || (!isHistoryOf(reading, history) && end.failedPrimary === undefined);
 }
 

@@ -86,6 +86,10 @@ export const PROGRAM_FILES = ["/usr/local/bin/redis-server", "/usr/bin/redis-ser
 export const DIRECTIVE_PATTERN =
   "^(\\s+)?(include|dir|dbfilename|append\\w+|(tls-)?port|(acl|log|pid|tls-\\S+)file|unixsocket|loadmodule)\\s";
 
+/**
+ * Must match `serverArguments` in server.ts. Nothing listens on 127.0.0.1:1, so each server starts as a replica of
+ * nobody.
+ */
 const SERVER_OPTIONS = "--daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1";
 const SERVER_COMMANDS = ["{program}", "redis-server", "valkey-server"].flatMap((program) =>
   ["*", "0 --tls-port * --tls-replication yes"].flatMap((ports) => [

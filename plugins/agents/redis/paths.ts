@@ -12,7 +12,10 @@ import { isAlive, withServerBriefly } from "./server.ts";
 /** State key: the server's pid and then its directories, one on each line. A hung server cannot be asked. */
 const DIRECTORIES = "directories";
 
-/** The server's own values win, unless CONFIG is renamed. */
+/**
+ * The configuration file, overridden by where the running server says that its data is. If CONFIG is renamed, only the
+ * file counts.
+ */
 export async function liveConfiguration(ctx: Ctx, redis: Connection): Promise<Configuration> {
   const found = await readConfiguration(ctx, ctx.params.configuration);
   for (const name of ["dbfilename", "appendonly", "appenddirname"]) {
@@ -49,6 +52,7 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
     programs: [program],
     configuration: resolved([files, named(/^(aclfile|tls-(ca-cert|dh-params)-file)$/), modules, tlsCa ?? []].flat()),
     individual: [...resolved(named(/^tls-(client-)?(cert|key)-file$/)), ...written],
+    // "/" means that no `dir` was found. An unreadable file may set it, so the data directory is unknown then.
     replicated: isComplete || directory !== "/" ? directoriesOf(found) : [],
     ...(!isComplete && { incomplete: `${unreadable[0]} cannot be read.` }),
   };
@@ -68,6 +72,10 @@ export async function dataDirectory(ctx: Ctx, pid: number): Promise<string> {
   return (await recordedDirectories(ctx, pid))[0] ?? (await readConfiguration(ctx, ctx.params.configuration)).directory;
 }
 
+/**
+ * Finds a hung disk below the data. `isSuspect`: the server has just failed to answer, so probe even after a recent
+ * success.
+ */
 export async function checkDisks(ctx: Ctx, pid: number, isSuspect = false): Promise<HungDisk | undefined> {
   return await findHungDisk(ctx, await recordedDirectories(ctx, pid), isSuspect);
 }

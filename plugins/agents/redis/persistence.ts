@@ -53,6 +53,7 @@ export async function recordPersistence(
     savedSeconds: reading.unsaved.sinceSeconds,
   };
 
+  // If only the time of the snapshot has changed, the value need not be flushed to disk.
   const lazy = JSON.stringify({ ...last, savedSeconds: now.savedSeconds }) === JSON.stringify(now);
   await ctx.state.set(PERSISTENCE, JSON.stringify(now), { lazy });
   return now;
@@ -62,7 +63,8 @@ export async function recordPersistence(
 export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown>): Promise<void> {
   const last = await withServerBriefly(ctx, async (redis) => {
     const now = await recordPersistence(ctx, redis, await read(redis));
-    // Without a save point, it would exit with its data in neither file.
+    // The append-only file is configured, but off or stale. Without a save point, the server would exit with its data
+    // in neither file.
     if (now?.isAppendOnly === false && (await ctx.state.get(CONFIGURED)) === "true")
       await redis.attempt("CONFIG", "SET", "save", "86400 1");
     return now;
@@ -134,7 +136,14 @@ async function keepUnusedSnapshot(ctx: Ctx, snapshot: string, savedSeconds: numb
   ctx.log.warn(`Starting from the append-only file, although ${snapshot} was written later. ${outcome}`);
 }
 
-/** Resolves with whether the existing append-only file is the one to load. */
+/**
+ * Chooses between the snapshot and the append-only file, and resolves with whether the existing append-only file is the
+ * one to load. `last`: how the last server persisted, if the agent has seen it.
+ *
+ * The append-only file wins unless it is missing or known to be stale. Redis with `appendonly yes` ignores the
+ * snapshot, so if the snapshot wins, a new append-only file is made from it. A stale append-only file is kept under
+ * another name, and so is a losing snapshot that may have writes of its own.
+ */
 async function chooseFile(ctx: Ctx, files: DataFiles, last: Persistence | undefined): Promise<boolean> {
   const { appendDirectory, isAppendOnly, manifest, singleFile, snapshot } = files;
   const savedSeconds = await modifiedSeconds(ctx, snapshot);
@@ -146,6 +155,7 @@ async function chooseFile(ctx: Ctx, files: DataFiles, last: Persistence | undefi
   const appendedSeconds = await modifiedSeconds(ctx, appendDirectory, singleFile);
   if (appendedSeconds > savedSeconds) return true;
 
+  // How long after the last append the snapshot was begun. If that is negative, the snapshot lacks writes.
   const leadSeconds = ((await begunSeconds(ctx, snapshot)) ?? savedSeconds) - Math.floor(appendedSeconds);
   if (!isAppendOnly && leadSeconds >= 0) return false;
 

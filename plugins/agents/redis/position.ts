@@ -65,8 +65,11 @@ export function currentPosition(data: Data, record: ReplicationRecord | undefine
 }
 
 /**
- * The position of a server that follows no primary, as a lower bound; undefined if it is empty. `generation`: defined
- * if this node is known to hold a copy without a marker.
+ * The position of a server that follows no primary, as a lower bound; undefined if it is empty.
+ *
+ * If neither its replication id nor a marker identifies the data, `generation` decides. It is defined if this node is
+ * known to have replicated without a marker, and is the counter that release 5ee2072 kept, or 0. Such data counts as
+ * the record's database, in an unknown history (""). Any other data is a database of its own.
  */
 export function detachedPosition(
   data: Data,

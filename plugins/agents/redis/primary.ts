@@ -104,7 +104,12 @@ async function mayRefuseWrites(redis: Connection, reading: Reading): Promise<boo
  * Updates the marker, unless nothing was written since the last one. Resolves with the reason why the server refuses
  * the writes of clients, if it does.
  */
-async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<string | undefined> {
+async function updateMarker(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+  position: Position,
+): Promise<string | undefined> {
   const { marker, hasKeys, appendOnlyFile } = reading;
   const isCurrent = marker?.history === position.history && (await isUnwrittenSince(ctx, marker, reading));
   if (isCurrent && !(await mayRefuseWrites(redis, reading))) {
@@ -119,6 +124,7 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   const limits: string[] = [];
   const isError = !(await storeMarker(redis, next, [], [], (limit) => limits.push(limit)));
   if (!isError) {
+    // The new marker is one write of the agent's own.
     await recordWrites(ctx, next, reading, 1);
     await recordFileSize(ctx, reading, next);
   }
@@ -127,7 +133,8 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   if (!isError && marker === undefined && hasKeys && appendOnlyFile === undefined)
     await redis.attempt("BGSAVE", "SCHEDULE");
   await recordMembership(ctx, !isError || marker !== undefined);
-  // The new marker may not be on the disk yet.
+  // The high-water mark must survive a crash, and the new marker may not be on the disk yet. So prefer the previous
+  // one.
   await recordHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
 
   if (isError && !reading.canPersist) return "Redis refuses writes, because it cannot write to its disk.";
@@ -190,7 +197,7 @@ export async function monitorPrimary(
 
   const supervised = await withWriteQuorum(redis, measured, measurement);
   const isPrimary = record?.primary === ctx.node;
-  const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
+  const unavailable = isPrimary ? await updateMarker(ctx, redis, reading, measurement.first.position) : undefined;
   const report = unavailable === undefined ? supervised : { ...supervised, unavailable };
   if (reading.canPersist) return report;
   const advice = "Free disk space, or move the primary to another node. See the server's log.";
@@ -207,6 +214,11 @@ function promotionProblem(before: Reading, now: Reading): string | undefined {
   return undefined;
 }
 
+/**
+ * Promotes a detached server in three steps: claims the role in the record as unverified, promotes Redis, and confirms
+ * the claim under the server's new replication id. Replicas follow only a confirmed primary, so a promotion that has
+ * lost data is undone before it overwrites theirs. `own`: the position with which the server was elected.
+ */
 export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
   const last = (await readRecord(ctx.record))?.history;
   const nextHistory = (): string => historyAfter([last, own.history], "");
@@ -241,12 +253,13 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
   });
 
   await setProvenance(ctx, undefined);
-  await mark(ctx, redis, now, { ...position, offset });
+  await updateMarker(ctx, redis, now, { ...position, offset });
   await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary", ...serverNotice(ctx) });
 }
 
+/** Demotes the primary. If its own server has a history that the record lacks, a monitor records that first. */
 export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
   const record = await readRecord(ctx.record);
   const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
@@ -267,7 +280,10 @@ function pauseCommand(ctx: Ctx): Command {
   return ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
 }
 
-/** Pauses writes, with a marker as the last one. Resolves with the final position. */
+/**
+ * Pauses writes, with a marker as the last one. Resolves with the final position. `isManual`: the server was promoted
+ * outside the cluster.
+ */
 async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Promise<Position> {
   await redis.call(...pauseCommand(ctx));
   const paused = await read(redis);
@@ -294,10 +310,16 @@ async function confirmLastWrite(ctx: Ctx, redis: Connection): Promise<boolean> {
   return pause?.isError === false && isUnwrittenBetween(marked, now) && isConfirmed(now);
 }
 
-/** Pauses writes, lets the replicas catch up, and records the final offset. */
+/**
+ * Makes the primary a detached replica: pauses writes, lets the replicas catch up, and records the final offset, which
+ * the successor must have. `isCutOff`: no replica can be reached, so none is waited for, and the rules for a crash
+ * apply (shared/replication/link-loss.ts).
+ */
 async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<void> {
   const isManual = ((await readRecord(ctx.record))?.primary ?? ctx.node) !== ctx.node;
   let end = await pauseAtMarker(ctx, redis, isManual);
+  // Without a prompt confirmation, write a new last marker, and wait for the replicas by measuring them. The pause of a
+  // server that was promoted by hand is not lifted, so its first marker stays the last write.
   if (!isCutOff && (isManual || !(await confirmLastWrite(ctx, redis)))) {
     if (!isManual) end = await pauseAtMarker(ctx, redis, isManual);
     await measurePrimary(ctx, redis, await read(redis));

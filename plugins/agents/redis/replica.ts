@@ -1,5 +1,8 @@
 // Monitors a Redis replica. With a primary, the replica follows it; without one, it stands for election. Following can
 // replace all data, so a copy with writes of its own is saved first, and another database never follows.
+//
+// A "copy" is the data on one node. "The record" is the cluster's record of the last primary, and the "marker" is the
+// position that a primary stores in the data (position.ts). docs/internals/replication.md has the other terms.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../shared/replication/advice.ts";
@@ -49,6 +52,7 @@ export async function copyFrom(ctx: Ctx, redis: Connection, primary: Peer): Prom
   // REPLICAOF NO ONE gives the server a new replication id, which rules out a partial resynchronization.
   await follow(ctx, redis, primary, ["REPLICAOF", "NO", "ONE"]);
   await recordHighWater(ctx, undefined);
+  // Until the copy has arrived, the old data may be overwritten, but not elected.
   await setProvenance(ctx, "kept");
 }
 
@@ -102,16 +106,21 @@ function silenceProblem(ctx: Ctx, { silenceMs }: Reading, primary: Peer): string
   return `It receives nothing from ${primary.node}. Check the network between them.`;
 }
 
+/**
+ * Monitors a replica while there is a primary. A replica that does not follow this primary yet is connected to it,
+ * unless the promotion is unconfirmed or its own data forbids that (`connect`); it then stays detached. A replica that
+ * streams has the primary's data, so any note of outside changes is cleared, and its high-water mark is raised.
+ */
 export async function monitorFollower(
   ctx: Ctx,
   redis: Connection,
   reading: Reading,
   primary: Peer,
 ): Promise<ResourceReport> {
-  const isNew = !isFollowing(ctx, reading, primary);
-  if (isNew && isUnverified(await readRecord(ctx.record), primary))
+  const isNewPrimary = !isFollowing(ctx, reading, primary);
+  if (isNewPrimary && isUnverified(await readRecord(ctx.record), primary))
     return await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), false);
-  if (isNew) {
+  if (isNewPrimary) {
     await closeRemainingClients(ctx, redis);
     const degraded = await connect(ctx, redis, reading, primary);
     if (degraded !== undefined) {
@@ -124,7 +133,7 @@ export async function monitorFollower(
   }
 
   const record = await readRecord(ctx.record);
-  const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
+  const own = reading.isStreaming && !isNewPrimary ? currentPosition(reading, record) : undefined;
   await recordContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
 
   const { marker, copiedBytes } = reading;
@@ -141,7 +150,7 @@ export async function monitorFollower(
 
   if (copiedBytes === undefined) {
     // The password may have changed.
-    if (!isNew) await setReplicationLogin(ctx, redis);
+    if (!isNewPrimary) await setReplicationLogin(ctx, redis);
     const advice = "If this lasts, see the server's log, and check `bind` and the login for replication.";
     return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`, notice);
   }

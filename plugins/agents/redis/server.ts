@@ -189,12 +189,19 @@ export async function recordMembership({ state }: Ctx, isMarked: boolean): Promi
   if ((await state.get(MARKED)) !== `${isMarked}`) await state.set(MARKED, `${isMarked}`);
 }
 
-/** Whether a server on this node has ever been the primary or streamed from it. */
+/**
+ * Whether a server on this node has ever been the primary or streamed from it. Release 5ee2072 recorded that in the
+ * state key `generation`.
+ */
 export async function hasBeenMember({ state }: Ctx): Promise<boolean> {
   return ((await state.get(MARKED)) ?? (await state.get("generation"))) !== undefined;
 }
 
-/** The position of a detached server; undefined if it is empty. */
+/**
+ * The position of a detached server, which follows no primary; undefined if it is empty. Data without a marker counts
+ * as this resource's only if the node is known to have replicated without one. If the marker is all that is known, the
+ * growth of the append-only file since then is added (append-only.ts).
+ */
 export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position | undefined> {
   const marked = await ctx.state.get(MARKED);
   // Release 5ee2072 recorded a generation on each node that had replicated.

@@ -36,12 +36,15 @@ export async function untilResponding(ctx: Ctx): Promise<void> {
 }
 
 async function startServer(ctx: Ctx): Promise<void> {
-  // A long load fails after the start has returned.
+  // The last server exited while it loaded its data. After a long load, its start had returned by then, and did not
+  // check.
   if (await isInPhase(ctx, "unloadable")) await checkForDamage(ctx);
   await examineFiles(ctx);
+  // Without its damaged data, the server starts with no further arguments, and later copies the primary.
   await launch(ctx, (await setDamagedDataAside(ctx)) ? [] : await prepareData(ctx));
 
   await untilResponding(ctx).catch(async (error: unknown) => {
+    // Try once more, but only if the server has exited on a damaged append-only file, and that is now set aside.
     if ((await isAlive(ctx)) || !(await checkForDamage(ctx)) || !(await setDamagedDataAside(ctx))) throw error;
     await launch(ctx);
     await untilResponding(ctx);

@@ -1,5 +1,8 @@
 // Detects and stops a Redis server that the cluster did not start, such as the distribution's unit. It could accept
 // writes beside the primary. All this is valid only while the instance has no server of its own.
+//
+// A "copy" here is a process that resembles the instance's daemon (`findCopies` of the SDK). A node "has been a member"
+// if its server has ever been this resource's primary, or has streamed from it.
 
 import {
   AgentError,
@@ -20,7 +23,15 @@ import { hasBeenMember, infoValue, read, serverArguments, withServer, withServer
 
 const REMEDY = "Stop it, and disable its unit.";
 
-/** The process on the agent's port. `isStray`: it is this resource's server, and not an unrelated one. */
+/**
+ * The process on the agent's port. `isStray`: it is this resource's server, which the agent may stop. An unrelated
+ * server must never be stopped, so that takes proof:
+ *
+ * - If it answers INFO, it must name this resource's configuration file and the pid that holds the port. On a node that
+ *   has never been a member, it must also have been started outside Systole, and not by another resource.
+ * - If it does not answer, its process must be a proven copy that Systole has not started, and the node must have been
+ *   a member. A server that rejects the agent's login is taken for someone else's.
+ */
 async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readonly isStray: boolean } | undefined> {
   const { program, port, configuration } = ctx.params;
   const answer = await withServerBriefly(ctx, (redis) => redis.call("INFO")).catch((error: unknown) => error);
@@ -29,7 +40,7 @@ async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readon
   const copies = await findCopies(ctx, program, serverArguments(ctx), [{ protocol: "tcp", host: "127.0.0.1", port }]);
   const copy = copies.find(({ addresses }) => addresses.length > 0);
   if (copy === undefined) return undefined;
-  // In another mount namespace, the path of the configuration proves nothing.
+  // In another mount namespace, or with further configuration files, the path of the configuration proves nothing.
   if (copy.doubt !== undefined) return { copy, isStray: false };
 
   const isMember = await hasBeenMember(ctx);
@@ -45,6 +56,7 @@ async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readon
 }
 
 export async function strayServer(ctx: Ctx): Promise<DaemonCopy | undefined> {
+  // If the resource may not run on this node, and has never replicated here, any server here is someone else's.
   if (ctx.placement?.isExcluded && !(await hasBeenMember(ctx))) return undefined;
 
   const holder = await portHolder(ctx);
@@ -75,18 +87,21 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
 
   const reserveMs = ctx.remainingMs() / 2;
   const save = async (redis: Connection): Promise<void> => {
-    // Its memory may hold the only copy of its writes.
+    // Its memory may hold the only copy of its writes. So save if it may have writes that the cluster does not know, or
+    // if its data has never been replicated.
     if (!(await examineStrayServer(ctx, redis)) && (await hasBeenMember(ctx))) return;
     await redis.call("SAVE");
     await recordPersistence(ctx, redis, await read(redis));
   };
-  const answers = await withServerBriefly(ctx, (redis) => redis.call("PING")).catch(() => undefined);
-  if (answers !== undefined || !(await hasBeenMember(ctx)))
+  // A server that does not answer promptly is waited for only if its data has never been replicated. Saving may take
+  // half of the remaining time; the rest is for the stop.
+  const pingReply = await withServerBriefly(ctx, (redis) => redis.call("PING")).catch(() => undefined);
+  if (pingReply !== undefined || !(await hasBeenMember(ctx)))
     await withServer(ctx, save, () => ctx.remainingMs() - reserveMs).catch((error: unknown) =>
       ctx.log.warn(String(error)),
     );
 
-  // Otherwise systemd restarts it.
+  // Stop its unit too, or systemd would restart it.
   if (/^(redis|valkey)/.test(unit)) await ctx.run("systemctl", ["stop", "--no-block", unit], { allowFailure: true });
 
   if (isStoppableCopy(copy)) await stopCopy(ctx, identity, killAfter === undefined ? {} : { graceMs: killAfter });
@@ -99,6 +114,7 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
 
   if ((await strayServer(ctx)) !== undefined)
     throw new AgentError("generic", `Something outside the cluster restarts Redis. ${REMEDY}`);
-  // The files of a server that has not answered may hold anything.
-  if (answers !== undefined) await recordStop(ctx).catch(() => undefined);
+  // The time of the stop lets the next start detect later changes to the files (examination.ts). It is not recorded for
+  // a server that has not answered, whose files may hold anything.
+  if (pingReply !== undefined) await recordStop(ctx).catch(() => undefined);
 }

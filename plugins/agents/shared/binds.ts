@@ -75,6 +75,8 @@ export function nginxBinds(dump: string): readonly Bind[] {
 
 /** `isSure`: the line is known to be in effect, and not in a condition or a disabled section. */
 function haproxyBind([addresses = "", ...options]: readonly string[], isSure: boolean): readonly Bind[] {
+  // A listener that is bound to an interface or a namespace may share its address with others, so its host is left
+  // open.
   const isApart = options.includes("interface") || options.includes("namespace");
   return addresses.split(",").flatMap((address) => {
     if (/^(\/|(unix|abns|quic[46]|udp[46]?)@)/.test(address)) return [];

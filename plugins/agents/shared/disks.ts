@@ -123,7 +123,8 @@ export async function findHungDisk(
   if (paths.length === 0 || (last.hungMs === undefined && !isSuspect && ageMs() < PROBE_INTERVAL_MS)) return undefined;
 
   const fault = await probe(ctx, paths);
-  // A longer gap is a pause of the monitors or a step of the clock.
+  // Add the time since the last failed probe. A gap above `MAX_HANG_MS` is a pause of the monitors or a step of the
+  // clock, and restarts the count.
   const hungMs = last.hungMs === undefined || ageMs() > MAX_HANG_MS ? 0 : last.hungMs + ageMs();
   const next: Probe = { checkedMs: Date.now(), ...(fault ? { ...fault, hungMs } : await findFullDisk(ctx, paths)) };
   await ctx.state.set(DISK_PROBE, JSON.stringify(next), { lazy: true });

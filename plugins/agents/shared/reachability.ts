@@ -37,6 +37,7 @@ async function boundHosts({ daemon, remainingMs, run, state }: Ctx, server: Serv
   const hosts = all
     .filter(({ port, pids }) => (server.port ? port === `${server.port}` : pids.includes(`${identity.pid}`)))
     .map(({ host }) => host.replace(/%[^\]]*/, "").replace(/^\[::ffff:([\d.]+)\]$/, "$1"));
+  // A socket whose owner `ss` does not show may be the server's.
   const hasHiddenHolder = all.some(({ port, pids }) => port !== "" && pids.length === 0);
   if (hosts.length === 0 && !server.port && hasHiddenHolder) return undefined;
 

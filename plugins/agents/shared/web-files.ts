@@ -181,6 +181,10 @@ function documentRoots(block: readonly Directive[], location: readonly string[] 
   });
 }
 
+/**
+ * The files that the master reads (`configuration`), the possible places of modules (`optional`), and what the workers
+ * read and serve (`content`).
+ */
 export async function nginxPaths(fs: FileReader, configuration: string): Promise<ResourcePaths> {
   const listing = new Listing(fs);
   const base = parentOf(configuration);
@@ -231,6 +235,7 @@ async function addCertificate(listing: Listing, path: string): Promise<void> {
   for (const extra of extras) if ((await listing.typeOf(extra)) === "file") listing.add(extra);
 }
 
+/** Adds the files that one line names. Each word is tried as a keyword, with the next word as its file. */
 async function addHaproxyLine(listing: Listing, words: readonly string[], bases: Bases): Promise<void> {
   const takesCertificateFiles = /^(load|ssl-f-use|crt)$/.test(words[0] ?? "");
 
@@ -239,6 +244,7 @@ async function addHaproxyLine(listing: Listing, words: readonly string[], bases:
 
     // The directive errorfile has a status first, unlike the option. A second word is a name, as that of an ACL.
     const value = words[index === 0 && word === "errorfile" ? 2 : index + 1];
+    // A value with `@` refers to a store or to the system's authorities, not to a file.
     if (value === undefined || value.startsWith("@") || (index === 1 && !HAS_NO_NAME.test(words[0] ?? ""))) continue;
     const below = (base: keyof Bases = "default-path") => pathBelow(bases, base, value);
 

@@ -115,8 +115,9 @@ export async function untilListening(deps: PollingDeps): Promise<Sockets | undef
 }
 
 /**
- * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped: an HAProxy that
- * cannot bind pauses them for some seconds, and then resumes them.
+ * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped listening: an
+ * HAProxy that cannot bind pauses them for some seconds, and then resumes them. So a new worker must listen, or the old
+ * ones must have exited, or no worker must have listened for `BIND_WAIT_MS`.
  */
 export async function untilReplaced(old: readonly string[], deps: PollingDeps): Promise<void> {
   // For how long no worker has listened.

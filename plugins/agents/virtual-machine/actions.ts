@@ -24,6 +24,7 @@ export async function updateDefinition(ctx: Ctx): Promise<string> {
   const advice = `If the defined disks have its data, run: ${actionCommand(ctx, "accept-definition")}`;
   if (absent !== undefined) throw refusal(`${absent} does not exist on ${ctx.node}. ${advice}`);
 
+  // By target device: replace a defined disk with the guest's, remove an outdated one, and append the guest's others.
   const replacements = new Map(missing.map(({ target, element }) => [target, element]));
   const replaced = replaceElements(xml, "disk", (disk) => {
     const replacement = replacements.get(targetOf(disk));

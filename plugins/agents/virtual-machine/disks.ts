@@ -132,7 +132,11 @@ export function actionCommand({ resource, node }: Ctx, action: string): string {
   return `systole resource action ${resource} ${action} --node ${node}`;
 }
 
-/** Why the guest must not boot this definition, if so. Any other difference from its disks is an intended edit. */
+/**
+ * Why the guest must not boot this definition, if so. A definition with an image that the guest has left is always
+ * refused. One that lacks a disk of the guest is refused unless it was edited after it last had them all. Any other
+ * difference is an intended edit.
+ */
 export async function staleness(ctx: Ctx, record: DiskRecord | undefined, xml: string): Promise<string | undefined> {
   if (record === undefined) return undefined;
 

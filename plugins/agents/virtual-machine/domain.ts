@@ -3,6 +3,9 @@
 //
 // The domain is persistent, because libvirt deletes the TPM and the snapshot metadata of a transient one when it stops.
 // libvirt also writes each snapshot into a persistent domain, where it can be read after QEMU has crashed.
+//
+// The record's "witness" is the node whose persistent domain has the guest's current disks, and so would show such a
+// snapshot.
 
 import { AgentError, type LiveProcess } from "systole/sdk";
 import { identityText } from "../shared/stored-process.ts";
@@ -64,6 +67,10 @@ async function ensureWitness(ctx: Ctx, sources: readonly string[], mayRedefine: 
   return true;
 }
 
+/**
+ * Writes the disks of the running guest, and the time of its TPM's state, into the shared record. The persistent domain
+ * is redefined only if the process or its disks have changed since they were last recorded (`isNew`).
+ */
 export async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskRecord> {
   const xml = await virsh(ctx, ["dumpxml", ctx.params.name]);
   // Only an active domain has an id. The XML of one that has just stopped lacks the disks that were attached.
@@ -77,8 +84,8 @@ export async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<D
     ctx.log.warn(error.message),
   );
   const uuid = textOf(xml, "uuid");
-  const run = { isFinal: false, witness: isWitness ? ctx.node : "", ...(uuid && { uuid }) };
-  const record = { ...changed(await recordOrDefault(ctx), live), ...run };
+  const ofThisRun = { isFinal: false, witness: isWitness ? ctx.node : "", ...(uuid && { uuid }) };
+  const record = { ...changed(await recordOrDefault(ctx), live), ...ofThisRun };
 
   const tpmAtMs = await tpmWrittenAtMs(ctx, xml, uuid);
   if (tpmAtMs && (isNew || tpmAtMs > (record.tpmAtMs ?? 0) + TPM_RECORD_INTERVAL_MS)) record.tpmAtMs = tpmAtMs;
@@ -105,6 +112,7 @@ export async function followGuest(ctx: Ctx, qemu: LiveProcess): Promise<string |
     const problem = await staleness(ctx, record, xml);
     if (problem !== undefined) return problem;
 
+    // The definition has all of the guest's disks now. If a later version omits one, that is on purpose.
     if (record.savedAtMs === undefined) await writeRecord(ctx, { ...record, savedAtMs: await modifiedAtMs(ctx) });
 
     if (record.hasOlderTpm) return olderTpmWarning(ctx);

@@ -37,7 +37,10 @@ export async function findAbsentImage(ctx: Ctx, xml: string): Promise<string | u
   return undefined;
 }
 
-/** A newer child image in the disk's directory. It may be a snapshot, but also a clone or a backup's scratch file. */
+/**
+ * A newer image in the disk's directory that is based on the disk, directly or not, and differs from it. It may be a
+ * snapshot, but also a clone or a backup's scratch file.
+ */
 export async function findOverlay({ run }: Ctx, disk: Disk): Promise<string | undefined> {
   const { source } = disk;
   if (!source.startsWith("/") || source.startsWith("/dev/")) return undefined;

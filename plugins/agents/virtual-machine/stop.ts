@@ -75,6 +75,7 @@ export async function stop(ctx: Ctx): Promise<void> {
     );
 
   const left = (await findQemu(ctx)) ?? qemu;
+  // Without a readable command line, the pid may have been reused, so that process gets no signal.
   if (left?.command !== undefined) await terminateProcess(ctx, left, ctx.remainingMs() / 3);
   else if (left !== undefined) await awaitExit(ctx, left);
   await untilReleased(ctx);

@@ -65,6 +65,7 @@ export class Link implements TransportConnection {
   }
 
   #onEvent(event: CorosyncEvent, ring: Ring): void {
+    // Each join has a `Ring` of its own (ring.ts), so this ignores the events of an earlier connection.
     if (!this.#open || ring !== this.#ring) return;
     if (event.type === "message") {
       this.#deliver(event.from, event.bytes);

@@ -179,6 +179,7 @@ function readClassic(bytes: Buffer): Fields | undefined {
     if (end < 0 || equals <= start || equals > end || count >= MAX_FIELDS) return undefined;
     const name = bytes.toString("latin1", start, equals);
     const value = bytes.subarray(equals + 1, end);
+    // The values of the types 1 (`BINARY`) and 4 are in base64.
     const isCoded = typed && ["1", "4"].includes(String.fromCharCode(bytes[at + 1] ?? 0));
     if (!fields.has(name)) fields.set(name, isCoded ? Buffer.from(value.toString("latin1"), "base64") : unhide(value));
     at = end + 1;

@@ -1,5 +1,8 @@
 // Membership protocol of Linux-HA Heartbeat: sends heartbeats, detects dead and restarted nodes, and retransmits lost
 // messages. A pure state machine: messages and time go in, messages and log lines come out.
+//
+// A node is `init` until it is heard, `up` while it asks for the list of nodes, and `active` afterwards. The names of
+// message types and fields are Heartbeat's: `t` is the type, `st` the status, and `dt` the deadtime.
 
 import { type Field, text, textOf } from "./codec.ts";
 import { shouldLog } from "./drops.ts";
@@ -207,6 +210,7 @@ export class Members {
     const peer = this.#peers.get(message.from) ?? this.#admit(message);
     if (peer === undefined) return;
     const isForMe = to === undefined || to === origin.name;
+    // Messages of the types `NS_` have no sequence number. A refused retransmission concerns all who lack the message.
     if (seq === undefined || type.startsWith("NS_")) {
       if (isForMe || type === "NS_nak_rexmit") this.#control(peer, message, nowMs);
       return;
@@ -249,7 +253,11 @@ export class Members {
     return undefined;
   }
 
-  /** Messages of an older generation are refused, because they may be replayed. */
+  /**
+   * Whether to process a numbered message. An older generation is refused, because it may be replayed. A newer one
+   * means that the peer has restarted, and begins with a status message. A dead peer of the same generation comes back
+   * only with a new status message.
+   */
   #isCurrentGeneration(peer: Peer, { type, generation = 0, seq = 0 }: Message): boolean {
     if (generation < peer.generation) {
       peer.refused += 1;
@@ -332,7 +340,10 @@ export class Members {
     }
   }
 
-  /** A starting node adds and removes nodes according to this list, so it must be complete. */
+  /**
+   * Answers a request for the list of nodes, or takes the answer to this node's own. A starting node adds and removes
+   * nodes according to that list, so this node answers only if its list is complete.
+   */
   #onNodeList(peer: Peer, { type, fields }: Message, nowMs: number): void {
     if (type === "reqnodes" && (this.#status === "active" || !this.#options.mayJoin)) {
       const names = [this.#options.origin.name, ...this.#peers.keys()].sort();

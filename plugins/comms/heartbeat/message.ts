@@ -1,5 +1,7 @@
 // Header fields of Heartbeat messages: type, sender, recipient, generation and sequence number. Numbers are text, in
 // base 10 or 16.
+//
+// On the wire, the type is `t`, the generation `hg`, and the time `ts`.
 
 import { BINARY, type Field, type Fields, text, textOf } from "./codec.ts";
 

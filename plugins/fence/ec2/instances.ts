@@ -80,13 +80,18 @@ async function uniqueAmong(found: readonly Instance[], api: Api, name: string, k
   return instance;
 }
 
-/** `readId` describes an instance, or stands in for a description. */
+/**
+ * Resolves a target, which is an ID or a name. A name is searched for. If exactly one ID is remembered for it, the
+ * search is brief, and that ID is used if the search fails. `readId` describes an instance, or stands in for a
+ * description.
+ */
 async function resolve(api: Api, target: string, ctx: Context, readId: (id: string) => Promise<Instance>) {
   if (INSTANCE_ID.test(target)) return await readId(target);
 
   const known = new KnownIds(ctx, ctx.params.region, target);
   const [id, ...namesakes] = await known.read();
   if (id !== undefined && namesakes.length === 0) {
+    // `api.brief` times out soon, and does not retry.
     const found = await search(api.brief, target).catch(() => undefined);
     if (found !== undefined) return await uniqueAmong(found, api, target, known);
 

@@ -1,5 +1,7 @@
 // Codec for RMCP+ packets and IPMI messages. Decoding never throws: malformed input gives undefined.
 // Source: IPMI 2.0 specification, 13.6 (RMCP+ packet), 13.8 (message), 13.28 and 13.29 (integrity, AES-CBC).
+//
+// The header has the payload type at byte 5, the session id at 6, the sequence number at 10, and the length at 14.
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { constantTimeEqual, hmacOf, type Suite } from "./suites.ts";
@@ -155,7 +157,10 @@ export function hasRightChecksums(message: Uint8Array): boolean {
   return checksum(...message.subarray(0, 2)) === message[2] && checksum(...message.subarray(3, -1)) === message.at(-1);
 }
 
-/** Decodes the response to exactly this request. */
+/**
+ * Decodes the response to exactly this request. Its network function is the request's plus 1. Byte 4 has the sequence
+ * number, 5 the command, and 6 the completion code.
+ */
 export function readResponse(
   message: Uint8Array,
   { function: netFunction, command }: Command,

@@ -1,5 +1,7 @@
 // IPMI session: mutual authentication (RAKP), encrypted commands and logout.
 // Source: IPMI 2.0 specification, 13.17 to 13.24 (open session, RAKP 1 to 4), 22 (commands of a session).
+//
+// Byte 1 of each response in the login is its status, with 0 for success. Bytes 4 to 7 are this side's session id.
 
 import { randomBytes } from "node:crypto";
 import { AgentError, connectUdp, type DatagramContext, type UdpClient } from "systole/sdk";
@@ -142,8 +144,9 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     if (!constantTimeEqual(seen, last.subarray(8, 8 + seen.length))) throw loginFault(account, WRONG_CODE);
   }
 
-  const constant = (byte: number): Uint8Array => hmacOf(suite, sessionKey, new Uint8Array(KEY_BYTES).fill(byte));
-  const keys = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
+  // The specification's K1 and K2: HMACs of a block of the byte 1, and of the byte 2.
+  const derivedKey = (byte: number): Uint8Array => hmacOf(suite, sessionKey, new Uint8Array(KEY_BYTES).fill(byte));
+  const keys = { suite, integrityKey: derivedKey(1), cipherKey: derivedKey(2).subarray(0, 16) };
   return { keys, own, theirs, isConfirmed };
 }
 

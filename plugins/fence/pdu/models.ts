@@ -19,7 +19,7 @@ const RARITAN = "1.3.6.1.4.1.13742.6";
 const CYBERPOWER = "1.3.6.1.4.1.3808.1.1.3.3";
 const SERVER_TECHNOLOGY = "1.3.6.1.4.1.1718";
 
-/** The commands of a model that switches on and off through one column. */
+/** The commands of a model that switches through one column. `on` and `off` are the values to write. */
 const both = (column: string, on: number, off: number) => ({ on: { column, value: on }, off: { column, value: off } });
 
 /** A device belongs to the first family whose state column it has. */

@@ -1,4 +1,7 @@
 // Detects the model of a PDU, and reads, switches and lists its outlets.
+//
+// A PDU shows its outlets as an SNMP table. A "column" is an OID (models.ts), and an outlet's "index" is the suffix of
+// its row: `3`, or `1.3` with the number of the unit.
 
 import { AgentError, connectUdp, type DatagramContext, type HostCrypto, type Power } from "systole/sdk";
 import { type Access, refusal } from "./access.ts";
@@ -128,6 +131,7 @@ class Outlets {
   }
 }
 
+/** The last number of an index, which is the outlet's within its unit. */
 function placeOf(index: string): number {
   return Number(/\d+$/.exec(index)?.[0] ?? 0);
 }

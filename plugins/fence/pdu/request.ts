@@ -35,6 +35,7 @@ export function newRequestId(): number {
 export function requestBytes({ kind, oid, value }: SnmpRequest, number: number): Uint8Array {
   const content = value === undefined ? item(Tag.Null) : numberItem(value);
   const variables = item(Tag.Sequence, item(Tag.Sequence, oidItem(oid), content));
+  // The two zeros are the error status and the error index.
   return item(kind, numberItem(number), numberItem(0), numberItem(0), variables);
 }
 

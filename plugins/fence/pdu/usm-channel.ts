@@ -73,10 +73,11 @@ function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | u
   const boots = readNumber(first);
   const time = readNumber(second);
   if (!isOurs || data === undefined || id === undefined || boots === undefined || time === undefined) return undefined;
-  const claims = ((flags?.content[0] ?? 0) & Flag.Authenticated) !== 0;
-  if (claims && (keys === undefined || code === undefined || !isAuthentic(keys, bytes, code.content))) return undefined;
+  const claimsAuthentication = ((flags?.content[0] ?? 0) & Flag.Authenticated) !== 0;
+  if (claimsAuthentication && (keys === undefined || code === undefined || !isAuthentic(keys, bytes, code.content)))
+    return undefined;
   const engine = { id: id.content.slice(), boots, time };
-  return { engine, isAuthenticated: claims, salt: salt?.content ?? new Uint8Array(), data };
+  return { engine, isAuthenticated: claimsAuthentication, salt: salt?.content ?? new Uint8Array(), data };
 }
 
 /** Builds the scoped PDU. */
@@ -124,7 +125,10 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
   };
 
   // Decrypts a message, if it is encrypted.
-  const clear = async ({ data, salt, engine }: Message, keys: Keys | undefined): Promise<SnmpResponse | undefined> => {
+  const decryptResponse = async (
+    { data, salt, engine }: Message,
+    keys: Keys | undefined,
+  ): Promise<SnmpResponse | undefined> => {
     if (data.tag === Tag.Sequence) return readScoped(data);
     const bytes = keys && (await decrypt(crypto, keys, engine, { salt, bytes: data.content }));
     return readScoped((bytes && readFirst(bytes)) ?? EMPTY);
@@ -146,9 +150,10 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
         const data = encrypted === undefined ? request : textItem(encrypted.bytes);
         const message = await exchange({ number, user: user.name, engine, keys }, data, encrypted?.salt);
 
-        const response = await clear(message, keys);
+        const response = await decryptResponse(message, keys);
         if (response?.kind === Kind.Answer && response.number === number) return response;
         if (response?.kind !== Kind.Report) continue;
+        // A report is an error. If only the time was wrong, take the device's from the report, and try again.
         if (counterOf(response) !== NOT_IN_TIME || attempt === TRIES) throw loginFault(access, counterOf(response));
         engine = { ...engine, boots: message.engine.boots, time: message.engine.time };
       }

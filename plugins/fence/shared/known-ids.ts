@@ -31,8 +31,8 @@ export class KnownIds {
   }
 
   /**
-   * Records `id` as the only machine with the name. Rejects if it is off while a former holder of the name may run: it
-   * may be a copy, and its "off" would say nothing about the node.
+   * Records `id` as the only machine with the name. Rejects if that machine is off while a former holder of the name
+   * may run: `id` may then be a clone, and its "off" would say nothing about the node.
    */
   async adopt(id: string, mayRun: (id: string) => Promise<boolean>): Promise<void> {
     for (const formerId of await this.read()) {

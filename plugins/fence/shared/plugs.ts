@@ -30,7 +30,8 @@ export interface Plug {
 }
 
 /**
- * The load of the relay at `index`. Meters that do not belong to one relay each count only while all relays are off.
+ * The load of the relay at `index`. With one meter for each relay, it is that meter's. Otherwise a meter may measure
+ * other relays too, so the load is known only while all relays are off.
  */
 export function wattsOfRelay(meters: readonly number[], areOn: readonly boolean[], index: number): number | undefined {
   // A meter that is wired in reverse shows a negative load.

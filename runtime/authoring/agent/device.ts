@@ -76,6 +76,7 @@ class TracedDevice implements PowerSwitch {
   }
 }
 
+/** The timings of one direct switch, without the delays, waits and retries of a fence. */
 function timingsOf({ manifest }: StandaloneAgent, { timeoutMs }: DeviceRun): PowerTimings {
   return {
     timing: { settleMs: manifest.device?.settleMs ?? 0, minOffMs: 0 },

@@ -26,6 +26,7 @@ export function forkedSources(kind: PluginKind, original: string, name: string):
     .replace(RELATIVE_IMPORT, (specifier) => `./${join(dirname(entry), specifier)}`);
 
   const sources = new Map([[`${name}.ts`, entryText]]);
+  // The iteration includes the modules that it adds.
   for (const [importer, text] of sources) {
     for (const [specifier] of text.matchAll(RELATIVE_IMPORT)) {
       const path = join(dirname(importer), specifier);

@@ -86,6 +86,7 @@ function refuseUnpackable({ shown, isPacked, asksFullTrust }: PackageSource): vo
   throw invalidData("plugin-trust", text);
 }
 
+/** Bundles the plugin, and reads its manifest in the sandbox. `realGlobals`: bundle it to run outside the sandbox. */
 async function build(source: PackageSource, realGlobals: boolean) {
   const inputs: string[] = [];
   const bundle = await bundlePackage(source, false, { realGlobals, onInputs: (files) => inputs.push(...files) });

@@ -1,6 +1,6 @@
 // The test bench of `systole conform --real`, which each check gets: the agent, its resource and the real service, with
 // the steps that bring them into a known state. The "parts" of a service are its processes, addresses and mounts
-// (service.ts).
+// (service.ts). `recordEvidence` notes that a check's fault was injected; without that, its rule stays unchecked.
 
 import { recordEvidence } from "../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked, Violation } from "../../../sdk/testing/conformance/finding.ts";
@@ -64,6 +64,7 @@ export class Bench {
     const failure = await this.resource.operate("stop", limitMs);
     const left = await this.service.lasting();
 
+    // If all that is left is new, the stop has worked, and something has started the service again.
     if (left.length > 0 && without(left, before).length === left.length)
       throw violation("stays-stopped", when, `${formatParts(left)} appeared after \`stop\``);
     if (failure !== undefined) throw violation(rule, when, failure);

@@ -90,6 +90,7 @@ export class Resource {
 
     for (let round = 0; round < ELECTION_MONITORS; round += 1) {
       await this.monitor();
+      // This attribute holds the promotion score.
       if (Number(cluster.attribute(NODE, `master-${this.id}`)) > 0) return true;
       await sleep(SCORE_POLL_MS);
     }

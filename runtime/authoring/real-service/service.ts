@@ -1,5 +1,6 @@
 // Observes the real service, without asking the agent. The check runs in private namespaces, so every process, address
-// and mount that has appeared since the setup is a "part" of the service, unless it belongs to the plugin host.
+// and mount that has appeared since the user's --setup command is a "part" of the service, unless it belongs to the
+// plugin host.
 
 import { spawnSync } from "node:child_process";
 import { networkInterfaces } from "node:os";

@@ -1,6 +1,7 @@
 // Runs the checks of `systole conform --real` one after the other on the same service, and gives each rule its verdict.
 // A rule counts as kept only if its check has run to its end and, where the check injects a fault, that fault has
-// reached the agent (`recordEvidence`).
+// reached the agent (`recordEvidence`). Rules are added in numbered "editions". The "isolation" is the set of private
+// namespaces in which the service runs (isolation/launch.ts).
 
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
@@ -98,6 +99,7 @@ class Verdicts {
   }
 
   async check(rule: string, run: Check, bench: Bench): Promise<void> {
+    // `faultless`: the rule's check injects no fault. `since`: the edition that added the rule, if not the first.
     const { faultless, since } = ruleOf(rule);
     const evidence = new Evidence();
 
@@ -109,8 +111,9 @@ class Verdicts {
       if (error instanceof NotChecked) return this.skip(rule, error.message);
       if (!(error instanceof Violation)) throw error;
 
-      // A violation is not held against the agent if the isolation lacks what the service needs. A violation of another
-      // rule than the checked one is not counted after a forced reset, or in a check of a later edition.
+      // A violation is not held against the agent if the isolation lacks what the service needs. Nor is a violation of
+      // another rule than the checked one in two cases: after a forced reset, which may have caused it; and in a check
+      // of a later edition, which must not break a rule that the agent has kept so far.
       if (!bench.hasStarted && rule !== PERMISSIONS) this.needs ??= unmetNeed(bench, error.seen);
       if (this.needs !== undefined) this.skip(rule, onRealMachine(this.needs));
       else if (error.rule !== rule && this.#wasReset) this.skip(rule, `after an earlier violation, ${error.seen}`);

@@ -1,6 +1,9 @@
 // Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So the
 // primary publishes its backlog, the WAL that it has yet to archive. Every server retains that WAL in a slot, and the
 // next primary inherits the backlog and queues it for its own archiver.
+//
+// See "The WAL archive" in docs/internals/replication.md. A `history` is a timeline, and an `offset` is an LSN in
+// bytes.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Peer } from "../../shared/replication/peers.ts";
@@ -85,7 +88,10 @@ export async function finalBacklog(ctx: Ctx, control: Control): Promise<ArchiveB
   return backlogOf(await readQueue(ctx), control.checkpoint.offset, control.segmentBytes);
 }
 
-/** Retains the WAL of a backlog, as far as the disk allows. */
+/**
+ * Makes the archive slot retain the WAL of a backlog. Without a backlog or without archiving, the slot is dropped. A
+ * standby also drops it once it holds more WAL than the disk has free; a primary never does.
+ */
 async function retain(ctx: Ctx, reading: Reading, backlog: ArchiveBacklog | undefined): Promise<void> {
   const { archiver, offset } = reading;
   const wasRetaining = archiver?.retainedFrom !== undefined || (await isArchiving(ctx));
@@ -144,8 +150,11 @@ export async function inheritBacklog(ctx: Ctx, reading: Reading, last: Replicati
   if (!matchesSchema(ArchiveBacklog, known)) return;
 
   // After a crash, the last primary may not have lived to publish its own history file.
-  const isYoung = exact === undefined && known.offset <= (last.parent?.offset ?? -1);
-  const backlog = { ...known, histories: [...known.histories, ...(isYoung ? [`${last.history}.history`] : [])] };
+  const mayLackOwnHistory = exact === undefined && known.offset <= (last.parent?.offset ?? -1);
+  const backlog = {
+    ...known,
+    histories: [...known.histories, ...(mayLackOwnHistory ? [`${last.history}.history`] : [])],
+  };
   const inherited = { backlog, end: reading.applied, isExact: exact !== undefined, rounds: 0, refused: [] };
   await store(ctx, INHERITED, inherited satisfies Inherited);
   if (!reading.isPrimary) await clearOwnQueue(ctx, reading);

@@ -1,5 +1,6 @@
 // Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing,
-// so only a frozen server fails.
+// so it fails only if it serves no client either: it is frozen, has completed no login for minutes, or is a primary
+// that recovers from a crash.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
 import { publishPosition, SCORES } from "../../shared/replication/election.ts";
@@ -33,6 +34,7 @@ async function isDown(ctx: Ctx, { kind }: Unavailable, isPrimary: boolean): Prom
 export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<ResourceState | ResourceReport> {
   const isPrimary = !(await isStandby(ctx));
   if (await isDown(ctx, error, isPrimary)) {
+    // `HUNG` shortens the grace period of the stop. A server that is shutting down already gets its usual time.
     if (error.kind === "frozen" || (await postmasterStatus(ctx)) !== "stopping") await ctx.state.set(HUNG, "yes");
     return { failed: `PostgreSQL accepts no connections: ${error.message}` };
   }
@@ -49,6 +51,7 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     await ctx.promotionScore(SCORES.never);
     const primary = primaryOf(await readPeers(ctx));
     if (primary === undefined) await publishPosition(ctx, undefined);
+    // Its WAL cannot be compared now, so it connects only if nothing outside the cluster has changed its data.
     else if ((await provenanceOf(ctx)) === undefined) await follow(ctx, primary);
   }
 

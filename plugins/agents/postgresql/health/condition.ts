@@ -47,6 +47,7 @@ export async function scanIfDue(ctx: Ctx, { isPrimary }: Reading): Promise<void>
     return ctx.run(program, args, { ...options, timeoutMs: Math.max(1, Math.floor(timeoutMs)) });
   };
   const { damaged: [path] = [], unchecked } = await findDamage({ ...ctx, run }, { mayBePrimary: isPrimary });
+  // There is no result if the server was not ready, or has restarted during the scan.
   if (unchecked === undefined) return;
   await storeLostFiles(ctx);
 

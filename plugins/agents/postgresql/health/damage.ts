@@ -30,7 +30,8 @@ const sizeOf = (pathSql: string): string => `(pg_stat_file(${pathSql}, true)).si
  * Lists the databases. Each row has four columns: the database's directory; a missing or empty file without which no
  * login may be tried; an emptied catalog that would explain a failed login; and the database's name.
  *
- * The file number of pg_class is read from pg_filenode.map, where it follows the OID of pg_class, 0x4eb.
+ * The file number of pg_class is read from pg_filenode.map, where it follows the OID of pg_class, 0x4eb. 1663 is the
+ * OID of the default tablespace, and a `datconnlimit` of -2 marks a database whose drop was interrupted.
  */
 const DATABASES = `SELECT dir, CASE WHEN coalesce(${sizeOf("dir || '/PG_VERSION'")}, 0) = 0 THEN 'PG_VERSION'
   WHEN class IS NULL THEN 'pg_filenode.map' WHEN coalesce(${sizeOf("dir || '/' || class")}, 0) = 0 THEN class::text END,
@@ -52,7 +53,10 @@ WHERE CASE WHEN relkind IN ('r', 't', 'm') AND oid >= 16384 AND size > page AND 
 
 /**
  * Finds the suspect relations of one database, as rows `lost|PATH` and `sparse|PATH`, and a row `more` if it has too
- * many. Unlike pg_relation_size, the functions used here lock no relation.
+ * many. A relation is lost if its file is missing, or is empty although it cannot be: a sequence, a valid index of a
+ * built-in kind, or a table with pages that is a catalog or has a visibility map. OIDs below 16384 are built in. A
+ * relation with an exclusive lock is skipped, since replay may be replacing its file. Unlike pg_relation_size, the
+ * functions used here lock no relation.
  */
 const RELATIONS = `WITH stored AS (SELECT oid, relkind, relam, relpages, path, size, modification
   FROM pg_class, pg_relation_filepath(oid) path, pg_stat_file(path, true)
@@ -86,6 +90,8 @@ async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
     sparse: [],
   };
   const add = (kind: keyof typeof findings, path: string) => findings[kind].push(`${ctx.params.dataDirectory}/${path}`);
+  // The rows of a query. If it fails, the file that its error names, or else the `suspect` catalog, counts as damaged.
+  // Without either, `directory` counts as unchecked.
   const rowsOf = async (database: string, text: string, directory: string, suspect = ""): Promise<string[]> => {
     const result = await briefQuery(ctx, database, text).catch(() => undefined);
     if (result?.code === 0) return result.output.match(/.+/g) ?? [];

@@ -60,7 +60,9 @@ export async function isDiskStillHung(ctx: Ctx): Promise<boolean> {
 
 /**
  * The monitor's result while a disk hangs; undefined if all disks respond. A single monitor (interval 0) is read-only,
- * and tests only a disk that is known to hang. `isSuspect`: the server has not answered.
+ * and tests only a disk that is known to hang. Only a primary fails, once the hang is overdue and a standby can take
+ * over, because its stop would hang too and get the node fenced. A standby only stops being a candidate. `isSuspect`:
+ * the server has not answered.
  */
 export async function monitorDisks(ctx: Ctx, isSuspect: boolean): Promise<ResourceState | ResourceReport | undefined> {
   if ((await ctx.schedule.intervalMs()) === 0 && !(await wasDiskHung(ctx))) return undefined;

@@ -32,6 +32,7 @@ export async function recreatedFiles(ctx: Ctx, paths: readonly string[], timeout
   const startMs = birthOf(lockFile);
   return paths.filter((path) => {
     const directoryMs = birthOf(directoryOf(path));
+    // When any copying of the database's directory had surely ended: at the server's start, if the directory is older.
     const copiedMs = directoryMs <= startMs ? startMs : directoryMs + COPY_MS;
     return birthOf(path) > copiedMs && birthOf(path) > birthOf(`${path}_fsm`);
   });

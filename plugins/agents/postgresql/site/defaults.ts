@@ -43,6 +43,7 @@ async function findConfiguration({ fs, params }: Ctx): Promise<Pick<Installation
 
 async function detect(given: GivenCtx): Promise<Partial<Installation>> {
   const ctx = filled(given, {});
+  // The version and the port that the primary has published.
   const upstream = async () => primaryOf(await readPeers(ctx).catch(() => []))?.notice?.server;
   // Data that is about to be replaced by a copy needs the primary's version.
   const version = async () =>

@@ -65,11 +65,17 @@ export async function linkedEntries(ctx: Ctx): Promise<string[]> {
   return inside.flatMap((path) => path.slice(root.length).split("/", 1));
 }
 
+/**
+ * Sorts the node's own entries of the data directory. Those that the configuration names are always restored. The
+ * others are restored, smallest first, as far as `MAX_UNNAMED` allows. Excepted are the log directory, entries with
+ * unreadable files, and directories `pg_*`, which may be the data of an extension.
+ */
 export async function localEntries(ctx: Ctx): Promise<LocalEntries> {
   const { dataDirectory } = ctx.params;
   const data = await realPath(ctx, dataDirectory);
   const linked = await linkedEntries(ctx);
   const isLocal = (name: string) => !linked.includes(name) && !DATABASE_ENTRIES.some((pattern) => pattern.test(name));
+  // The node's own top-level entries that contain these paths, with or without resolving links.
   const entriesWith = async (paths: readonly string[]): Promise<string[]> => {
     const resolved = [...paths, ...(await forEachPath(paths, (path) => realPath(ctx, path))).values()];
     const within = (root: string) =>

@@ -105,7 +105,11 @@ export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   await ctx.state.set(BACKUP, JSON.stringify(backup));
 }
 
-/** Why pg_rewind would fail halfway. Rejects if it would destroy files, and a copy is impossible too. */
+/**
+ * Why pg_rewind would fail halfway, so that a copy is needed instead: a directory that it cannot write to. Rejects if
+ * there is such a directory, or files that the rewind would destroy, and the data directory cannot be renamed. Neither
+ * a copy nor setting those files aside is possible then.
+ */
 export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<string | undefined> {
   const data = await realPath(ctx, ctx.params.dataDirectory);
   const locked = await unlockDirectories(ctx, data, ctx.params.dataDirectory);

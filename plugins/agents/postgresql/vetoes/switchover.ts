@@ -13,6 +13,7 @@ import { type Reading, read } from "../reading.ts";
 import { CHECKPOINT, replicationLoginError, SEGMENTS, sql } from "../session.ts";
 import { startOf } from "../wal.ts";
 
+/** What a standby holds: its oldest WAL segment, without the timeline, and its usable copies of logical slots. */
 const Holdings = Type.Object({ oldest: Type.String(), slots: Type.Array(Type.String()) });
 const HOLDINGS = `SELECT json_build_object('oldest', (SELECT min(right(name, 16) COLLATE "C") FROM ${SEGMENTS}),
 'slots', (SELECT coalesce(json_agg(slot_name), '[]') FROM pg_replication_slots s
@@ -86,6 +87,11 @@ async function holdingsProblem(ctx: Ctx, reading: Reading, target: string): Prom
   return undefined;
 }
 
+/**
+ * Why the role must not move to `target`: a hung disk, lag, too few standbys afterwards, or a loss for the archive or a
+ * logical slot. Unless this is a preview, it also prepares a quick shutdown, with a checkpoint and by disconnecting
+ * lagging standbys.
+ */
 export async function vetoSwitchover(ctx: Ctx, { target, isPreview }: Switchover): Promise<string | undefined> {
   const hung = await diskVeto(ctx, target);
   if (hung !== undefined) return hung;

@@ -1,5 +1,7 @@
 // Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster
 // cannot recover by itself.
+//
+// A "copy" is the data on one node. It "qualifies" if the rules of the election (rules.ts) allow its promotion.
 
 import { formatRefusal, prospects, termOf } from "./election.ts";
 import { type Instance, readPeers, resourceId } from "./peers.ts";
@@ -11,7 +13,7 @@ const SETTLE_MS = 5_000;
 /** State key: since when no copy has qualified, as `MILLISECONDS SITUATION`. */
 const STUCK = "stuck";
 
-/** Whether the term, the nodes and the instances have stayed the same for a while. */
+/** Whether the term (the count of promotions), the online nodes and the instances have not changed for `SETTLE_MS`. */
 async function hasSettled(ctx: Instance): Promise<boolean> {
   const online = (await ctx.cluster.nodes()).filter((node) => node.online).map(({ name }) => name);
   const peers = (await readPeers(ctx)).map(({ node }) => node);
@@ -22,6 +24,10 @@ async function hasSettled(ctx: Instance): Promise<boolean> {
   return false;
 }
 
+/**
+ * The reason why this copy is not promoted, followed by what to expect or do. `accept-loss` gives up writes, so it is
+ * suggested only if no other copy qualifies, all have published their positions, and the situation has settled.
+ */
 export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<string> {
   const text = formatRefusal(refusal);
   const { qualified, undecided, newer } = await prospects(ctx);

@@ -30,6 +30,11 @@ async function readContact({ state }: Instance): Promise<Contact | undefined> {
   return matchesSchema(Contact, value) ? value : undefined;
 }
 
+/**
+ * Takes this replica out of the record's `inSync`, so that it is not promoted, if the primary was unmonitored and lived
+ * on for more than `maxLag` after their last contact. Silence alone is no reason: a crashed primary is silent too, and
+ * leaving then would block the failover. With synchronous replication (`acks` above 0), elections do not use that list.
+ */
 async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
   const nowMs = Date.now();
   const isRecentAt = (atMs: number): boolean => Math.abs(atMs - heardMs) <= ctx.params.maxLag;

@@ -118,6 +118,11 @@ export async function mayStand(ctx: Instance, position: Position): Promise<boole
   return (isComplete && !isUnknownHistory(record, position)) || (!provenance && !(await hasRegressed(ctx, position)));
 }
 
+/**
+ * Applies the rules (rules.ts) to this copy, whose position is `own`. The operator's choice overrides them. Before the
+ * first promotion there is no record, so the copy is compared with all others, and any node whose position is unknown
+ * blocks it.
+ */
 async function verdictOf(
   ctx: Instance,
   record: ReplicationRecord | undefined,
@@ -181,6 +186,10 @@ export interface Candidacy {
   readonly condition: Condition;
 }
 
+/**
+ * The score of a copy that may be promoted. `best`: its score if nothing counts against it. `precedence` says whether
+ * it waits for another copy (`withheld`), or is defective and has a sound equal (`second`); see precedence.ts.
+ */
 function scoreOf(best: number, { newer }: Verdict, precedence: Precedence, penalty: number): number {
   if (precedence === "withheld") return SCORES.never;
   if (newer !== undefined) return SCORES.older;
@@ -188,7 +197,10 @@ function scoreOf(best: number, { newer }: Verdict, precedence: Precedence, penal
   return penalty > 0 ? SCORES.replica - penalty : best;
 }
 
-/** Publishes and evaluates the position, and sets the score. */
+/**
+ * Makes this copy a candidate: publishes its position, evaluates it against those of the peers, and sets the promotion
+ * score. A copy that is refused, cannot be promoted, or yields to its replicas gets `SCORES.never`.
+ */
 export async function standForElection(
   ctx: Instance,
   own: Position,
@@ -224,6 +236,7 @@ export interface Prospects {
   readonly newer: string | undefined;
 }
 
+/** What the other copies can expect from the election, according to the positions that they have published. */
 export async function prospects(ctx: Instance): Promise<Prospects> {
   const record = await readRecord(ctx.record);
   const self = { node: ctx.node, notice: await readNotice(ctx, ctx.node) };
@@ -252,14 +265,15 @@ export interface PromotionTerms {
   /** How many followers each commit will wait for. */
   readonly acks: number;
   /**
-   * What the agent knows of the new history. Its `floor`, the fork, may be before the position by an incomplete record.
+   * What the agent knows of the new history. Its `floor` is the point of the fork. That lies before the candidate's
+   * position if its log ends in an incomplete record.
    */
   readonly details?: Partial<Pick<ReplicationRecord, "floor" | "forks" | "isUnverified">>;
 }
 
 /**
- * The replicas that stay in sync. A primary that returns has outrun those that lack its last writes: they may have been
- * cut off for any time.
+ * The replicas that stay in sync after this node's promotion. If the last primary is promoted again, the replicas that
+ * lack its last writes are dropped: they may have been cut off for any length of time.
  */
 function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, peers: readonly Peer[]) {
   if (record.primary !== ctx.node) return record.inSync;
@@ -268,7 +282,11 @@ function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, pe
   return record.inSync.filter((node) => reachOf(record, all.get(node)) >= reachOf(record, own));
 }
 
-/** What this election proves about the writes that the new primary lacks. The operator's choice proves nothing. */
+/**
+ * What this election proves about the writes that the new primary lacks: there are none (`isLossless`), or they are
+ * those of a crashed primary (`failedPrimary`). A copy that may have writes beyond the fork is later overwritten
+ * without a backup only on such a proof. The operator's choice proves nothing.
+ */
 async function proofOf(
   ctx: Instance,
   record: ReplicationRecord | undefined,

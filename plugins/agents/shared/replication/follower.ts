@@ -15,6 +15,8 @@ export async function registerFollower(ctx: Instance): Promise<void> {
   // role here from the new primary.
   if (isDefective((await readNotice(ctx, ctx.node))?.condition)) await ctx.promotionScore(SCORES.never);
 
+  // Publish first and register second. The primary reads in the opposite order, so it cannot remove this follower
+  // unnoticed (docs/internals/replication.md, "Why no synchronous commit is lost").
   if (!(await publish(ctx, { role: "replica" })))
     throw new NotCommitted("the cluster did not confirm an attribute in time.");
   await updateRecord(
@@ -23,7 +25,10 @@ export async function registerFollower(ctx: Instance): Promise<void> {
   );
 }
 
-/** Whether data may be rewound to this primary or replaced from it. */
+/**
+ * Whether data may be rewound to this primary or replaced from it: the record names it, and its promotion is confirmed.
+ * Also true while there is no record.
+ */
 export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer): boolean {
   return record === undefined || (record.primary === primary.node && record.isUnverified !== true);
 }

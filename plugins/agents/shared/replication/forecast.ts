@@ -11,8 +11,8 @@ import { refusalOf } from "./rules.ts";
 export function forecastElection(record: ReplicationRecord, peers: readonly Peer[]): FailoverReport {
   const { primary, database, history, floor, acks, inSync, followers } = record;
   const replicas = peers.filter((peer) => mayFollow(peer) && !peer.notice?.isUnfit).map(({ node }) => node);
-  // The final positions are not known yet. Those in sync will be the newest, and real offsets would change the report
-  // at every monitor.
+  // The final positions are not known yet, so make some up: the record's floor, plus 1 for a replica in sync, which
+  // will be among the newest. Real offsets would change the report at every monitor.
   const positions = new Map(
     replicas.map((node) => [node, { database, history, offset: floor + Number(inSync.includes(node)) }]),
   );
@@ -29,6 +29,8 @@ export function forecastElection(record: ReplicationRecord, peers: readonly Peer
   if (candidates.length === 0 && qualified.length > 0)
     return { candidates, reason: `the data on ${qualified.join(", ")} is damaged` };
 
+  // `acks` is the number of replicas that confirm each commit. If there are any, the election also needs the followers,
+  // the replicas that may have confirmed the last one.
   if (candidates.length > 0 && acks === 0) return { candidates, isAsynchronous: true };
   if (candidates.length > 0) return { candidates, dependsOn: followers.filter((node) => positions.has(node)) };
 

@@ -1,6 +1,6 @@
-// Compares the histories of copies with each other, and with the shared record. A history is the line of writes that a
-// promotion begins, such as a PostgreSQL timeline. Names and offsets alone are not enough: two servers that are
-// promoted without knowing of each other can give their histories the same number.
+// Compares the histories of copies with each other, and with the shared record (record.ts). A "copy" is the data on one
+// node. A history is the line of writes that a promotion begins, such as a PostgreSQL timeline. Names and offsets alone
+// are not enough: two servers that are promoted without knowing of each other can give their histories the same number.
 
 import { forksOf, type HistoryEnd, type Position, type ReplicationRecord } from "./record.ts";
 
@@ -23,6 +23,7 @@ export function recordedHistories(record: ReplicationRecord): string[] {
 
 /** Whether the record has a history of this name that begins elsewhere. */
 export function isNamesake(record: ReplicationRecord, { database, history, ancestors }: Position): boolean {
+  // The fork of an unconfirmed promotion is only what its candidate has claimed, so it is not compared.
   if (record.isUnverified && history === record.history) return false;
   const recorded = forksOf(record, database).findLast((fork) => fork.history === history);
   return differ(recorded?.parent, ancestors?.at(-1));
@@ -37,7 +38,9 @@ export function isUnknownHistory(record: ReplicationRecord, position: Position):
 }
 
 /**
- * Whether a copy has all writes of another copy of its database. Where the data tells no ancestors, the numbers count.
+ * Whether `copy` has all writes of `other`, which must be of the same database. In the same history, the offsets
+ * decide. Otherwise `other` must end within an ancestor of `copy`. A history with a lower number than any that `copy`
+ * knows of is assumed to be contained.
  */
 export function contains(copy: Position, other: Position): boolean {
   const { history, offset, ancestors } = copy;

@@ -80,6 +80,7 @@ export async function receivingNodes({ state }: Instance, { first, last, caughtU
   const earlier = matchesSchema(Progress, stored) ? stored : [];
   const nowMs = Date.now();
 
+  // When each replica last advanced. If that was between two measurements, assume `MEASURE_TIMEOUT_MS` ago.
   const progress = last.links.map(({ node, offset }) => {
     const isAdvancing =
       caughtUp.includes(node) || first.links.some((link) => link.node === node && link.offset < offset);

@@ -1,4 +1,6 @@
 // Publishes and reads the replication state of each instance, its "notice", in a transient node attribute.
+//
+// docs/internals/replication.md defines position, term and election.
 
 import { type Backoff, type Context, matchesSchema, parseJson, pollUntil, type Static, Type } from "systole/sdk";
 import { ArchiveBacklog, Position } from "./record.ts";
@@ -48,7 +50,7 @@ const Notice = Type.Object({
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */
   refusedBy: Type.Optional(Type.Array(Type.String())),
-  /** Whether it serves, or would serve, as the primary. */
+  /** Whether the instance could serve clients as the primary. */
   condition: Type.Optional(Condition),
   /**
    * The promotion score. Attributes are committed in order, so once this notice is visible, the cluster has the score

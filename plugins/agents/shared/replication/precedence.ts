@@ -24,7 +24,9 @@ interface Election {
 /** `withheld`: no score for now. `second`: a sound copy has the same data. */
 export type Precedence = "withheld" | "second" | "normal";
 
-/** A candidate waits once in each term. */
+/**
+ * Begins the wait, or tells whether it still lasts. A candidate waits once in each term, the time between promotions.
+ */
 async function isWaiting({ state }: Instance, { term }: ReplicationRecord, limitMs: number): Promise<boolean> {
   const [waitedTerm, sinceMs] = (await state.get(WAITING_SINCE))?.split(" ").map(Number) ?? [];
   if (waitedTerm === term) return Math.abs(Date.now() - Number(sinceMs)) < limitMs;
@@ -38,7 +40,15 @@ export async function resetWait({ state }: Instance): Promise<void> {
   if ((await state.get(WAITING_SINCE)) !== undefined) await state.remove(WAITING_SINCE);
 }
 
-/** Whether a copy that may be promoted has to wait or to step back for another. */
+/**
+ * Whether a copy that may be promoted has to wait or to step back for another.
+ *
+ * - A sound copy waits while it can fetch newer writes from a damaged one. Otherwise it could win without them.
+ * - A defective copy waits while a sound one has its data, or may still get it. After the wait, it stands second if a
+ *   sound copy has its data, and as usual if none has.
+ *
+ * Each wait is limited, because the agent cannot see whether a constraint bans the other copy.
+ */
 export async function precedenceOf(
   ctx: Instance,
   { record, peers, positions }: Election,
@@ -47,10 +57,10 @@ export async function precedenceOf(
 ): Promise<Precedence> {
   const replicas = peers.filter(({ notice }) => notice?.role === "replica" && !notice.isUnfit);
   const competitors = competitorsOf(record, positions);
+  // How many more bytes of the last primary's log a peer has than this copy.
   const leadOf = ({ node }: Peer) => reachOf(record, competitors.get(node)) - reachOf(record, position);
   const qualifies = ({ node }: Peer, all = positions) => refusalOf(record, node, all) === undefined;
 
-  // A sound copy waits while it can fetch newer writes from a damaged one.
   if (!isDefective(condition)) {
     const isFetching = replicas.some((peer) => peer.notice?.condition === "damaged" && leadOf(peer) > 0);
     return isFetching && (await isWaiting(ctx, record, FETCH_MS + MARGIN_MS)) ? "withheld" : "normal";

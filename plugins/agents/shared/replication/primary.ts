@@ -22,13 +22,17 @@ import {
 import { chosenNode } from "./rules.ts";
 
 const RECHECK_MS = 1_000;
-/** Limited by the size of an attribute. */
+/** How many lagging replicas the primary lists in its notice (peers.ts). An attribute's size is limited. */
 const MAX_LAGS = 32;
-const STRANGER = { failed: "It was promoted outside the cluster" } as const;
+const PROMOTED_OUTSIDE = { failed: "It was promoted outside the cluster" } as const;
 
 /**
- * Updates the followers and the floor after a measurement, with the server's current `acks`. `mayConnect`: the nodes
- * that are or may become connected.
+ * Updates the record's `followers`, `acks` and `floor` after a measurement. `mayConnect`: the nodes that are or may
+ * become connected.
+ *
+ * It keeps this invariant: each acknowledged commit lies before `floor`, or is on `acks` of the `followers`. More
+ * followers or fewer `acks` promise less, and are recorded at once. Fewer followers or more `acks` ("narrower") are
+ * true only of later commits, so they are recorded together with a new `floor`.
  */
 export function withFollowers(
   record: ReplicationRecord,
@@ -58,13 +62,14 @@ export function withFollowers(
 export async function notePrimary(ctx: Instance): Promise<void> {
   const isProbe = (await ctx.schedule.intervalMs()) === 0;
   const record = await readRecord(ctx.record);
-  const isNamed = record === undefined || record.primary === ctx.node;
-  if (isProbe) await ctx.promotionScore(isNamed && wasUnmanaged(ctx) ? SCORES.recorded : SCORES.primary);
+  const isRecordedPrimary = record === undefined || record.primary === ctx.node;
+  // In maintenance, the record's primary gets a higher score than a server that was promoted by hand.
+  if (isProbe) await ctx.promotionScore(isRecordedPrimary && wasUnmanaged(ctx) ? SCORES.recorded : SCORES.primary);
 
   // Whether an administrator has just been in charge. Under Pacemaker, which gives no `placement`, only the probe after
   // a cleanup shows that.
-  const isHandedBack = ctx.placement === undefined ? isProbe && !isNamed : wasUnmanaged(ctx);
-  if (isHandedBack && (isProbe || !isNamed)) await noteRunningPrimary(ctx, true);
+  const isHandedBack = ctx.placement === undefined ? isProbe && !isRecordedPrimary : wasUnmanaged(ctx);
+  if (isHandedBack && (isProbe || !isRecordedPrimary)) await noteRunningPrimary(ctx, true);
 }
 
 /**
@@ -97,8 +102,8 @@ async function adopted(
 ): Promise<ReplicationRecord | undefined> {
   if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
   const isSuccessor = record !== undefined && record.primary !== ctx.node;
-  const isUsed = record !== undefined && recordedHistories(record).some((recorded) => recorded >= history);
-  if (isSuccessor && (chosenNode(record) !== ctx.node || isUsed)) return undefined;
+  const isHistoryUsed = record !== undefined && recordedHistories(record).some((recorded) => recorded >= history);
+  if (isSuccessor && (chosenNode(record) !== ctx.node || isHistoryUsed)) return undefined;
 
   const parent = record && parentIn?.(record);
   const forks = [...forksOf(record, database), ...(parent ? [{ history, parent }] : [])].slice(-MAX_FORKS);
@@ -165,7 +170,7 @@ export interface Supervision {
 }
 
 interface Supervised {
-  readonly report: ResourceReport | typeof STRANGER;
+  readonly report: ResourceReport | typeof PROMOTED_OUTSIDE;
   readonly record: ReplicationRecord | undefined;
   /** Commits that wait would be confirmed. */
   readonly hasReceiver: boolean;
@@ -177,7 +182,11 @@ function withoutElection(record: ReplicationRecord, takeDataOf: string | undefin
   return { ...rest, isClosed: false, ...(taken !== undefined && taken === takeDataOf && { taken }) };
 }
 
-/** Updates the record and builds the report. */
+/**
+ * The shared part of the primary's monitor. It updates the record from the measurement, publishes the replicas' lags,
+ * and builds the report. If the record does not name this server and its history, the server is adopted if it may be
+ * (`adopted`). A server that is left beside another recorded primary is reported as failed.
+ */
 export async function supervise(
   ctx: Instance,
   measurement: Measurement,
@@ -218,7 +227,7 @@ export async function supervise(
 
   if (record !== undefined && record.primary !== ctx.node) {
     // The cluster demotes an instance that it finds promoted against its plan, but not one that a probe has found so.
-    const report = (await promotedNodes(ctx)).includes(ctx.node) ? STRANGER : ({ state: "promoted" } as const);
+    const report = (await promotedNodes(ctx)).includes(ctx.node) ? PROMOTED_OUTSIDE : ({ state: "promoted" } as const);
     return { record, report, hasReceiver: false };
   }
   if (record !== undefined) await setProvenance(ctx, undefined);
@@ -226,8 +235,8 @@ export async function supervise(
   const behind = peers
     .map(({ node }) => node)
     .filter((node) => !caughtUp.includes(node) || !record?.inSync.includes(node));
-  const known = behind.filter((node) => agesMs.has(node) || lagBytes(node) > 0).slice(0, MAX_LAGS);
-  const lags = known.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
+  const measurable = behind.filter((node) => agesMs.has(node) || lagBytes(node) > 0).slice(0, MAX_LAGS);
+  const lags = measurable.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
   await publish(ctx, { role: "primary", lags, ...notice });
   await ctx.promotionScore(SCORES.primary);
 

@@ -1,5 +1,9 @@
 // The provenance of a copy: what has happened to its data outside the cluster's control. An agent reads that from the
 // data, and notes it here, because the next start of the server erases the evidence. See docs/internals/replication.md.
+//
+// A "copy" is the data on one node, and "the record" is the cluster's record of the last primary (record.ts). This file
+// also keeps the copy's high-water mark, which reveals a rollback, and notes which nodes ran a primary during a
+// maintenance.
 
 import type { Instance } from "./peers.ts";
 import { NotCommitted, nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";
@@ -11,7 +15,7 @@ import { NotCommitted, nodeSet, type Position, type ReplicationRecord, updateRec
  */
 export type Provenance = "written" | "unexplained" | "kept";
 
-/** State keys. */
+/** The state key that is set for each provenance. */
 const KEYS: Readonly<Record<Provenance, string>> = { written: "rival", unexplained: "restored", kept: "kept" };
 /** State key: the high-water mark, a position that the data is known to have reached. */
 const HIGH_WATER = "high-water";
@@ -86,6 +90,7 @@ export async function noteRunningPrimary(ctx: Instance, isPrimary: boolean): Pro
  * count.
  */
 export async function noteNoPrimary(ctx: Instance): Promise<void> {
+  // Once the resource is managed again, a single monitor (interval 0) is such a verification.
   if (!wasUnmanaged(ctx) || (!ctx.placement?.isUnmanaged && (await ctx.schedule.intervalMs()) === 0)) return;
   await noteRunningPrimary(ctx, false);
 }

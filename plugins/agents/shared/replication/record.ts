@@ -5,6 +5,7 @@
 import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 
 const Nodes = Type.Array(Type.String());
+/** An offset in a history. A history is the line of writes that a promotion begins, such as a PostgreSQL timeline. */
 const Point = Type.Object({ history: Type.String(), offset: Type.Number() });
 
 /** The replication position of a copy, read from its data. */
@@ -33,6 +34,7 @@ const HistoryEnd = Type.Object({
 });
 export type HistoryEnd = Static<typeof HistoryEnd>;
 
+/** A history, and the point at which it left its parent. */
 const Fork = Type.Object({ history: Type.String(), parent: HistoryEnd });
 export type Fork = Static<typeof Fork>;
 
@@ -79,11 +81,14 @@ const ReplicationRecord = Type.Object({
   rival: Type.Optional(Type.String()),
   /** The nodes on which a primary ran when the maintenance ended. */
   primaries: Type.Optional(Nodes),
-  /** The last history that an operator has chosen. Only agents of 0.3.0 read it, and then keep older copies. */
+  /**
+   * The last history whose data an operator has chosen. Only agents of 0.3.0 read it: they set the copies of older
+   * histories aside instead of overwriting them.
+   */
   manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
-  /** The value of `takeDataOf` that was used. It counts only once. */
+  /** The value of the parameter `takeDataOf` that a promotion has used. That choice of a node counts only once. */
   taken: Type.Optional(Type.String()),
 });
 export type ReplicationRecord = Static<typeof ReplicationRecord>;
@@ -96,7 +101,7 @@ export class NotCommitted extends AgentError {
 }
 
 const MAX_ATTEMPTS = 64;
-/** Limited by the size of the record. */
+/** How many forks the record keeps. Its size is limited. */
 export const MAX_FORKS = 32;
 
 function parse(text: string | undefined): ReplicationRecord | undefined {

@@ -1,5 +1,8 @@
 // Decides which copies of a database may be promoted. The rules are pure functions of the shared record (record.ts) and
 // of the positions that the instances publish. docs/internals/replication.md explains why they are safe.
+//
+// A "copy" is the data on one node, and a "history" is the line of writes that a promotion begins. A copy's "reach" is
+// the offset up to which it has the last primary's writes. The "floor" is the least reach that the record demands.
 
 import { contains, isNamesake, isUnknownHistory } from "./histories.ts";
 import type { Position, ReplicationRecord } from "./record.ts";
@@ -52,7 +55,10 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
   return `it ${atLeast}may lack all that ${record.primary} wrote after ${since}`;
 }
 
-/** The only primary that ran at the end of a maintenance, unless it merely continues the record's history. */
+/**
+ * The node whose data the cluster adopts, because it ran the only primary at the end of a maintenance. The record's own
+ * primary needs no adoption, unless there is a rival.
+ */
 function adopteeOf({ primaries = [], primary, rival }: ReplicationRecord): string | undefined {
   const [only] = primaries;
   return primaries.length === 1 && (only !== primary || rival !== undefined) ? only : undefined;
@@ -67,8 +73,9 @@ export function chosenNode(record: ReplicationRecord): string | undefined {
 export function rivalOf(record: ReplicationRecord, all: Positions): string | undefined {
   // A promotion that was interrupted may have taken another name than it had claimed.
   const isClaimant = (node: string): boolean => record.isUnverified === true && node === record.primary;
-  const [stranger] = [...all].find(([node, position]) => !isClaimant(node) && isUnknownHistory(record, position)) ?? [];
-  return adopteeOf(record) ?? record.rival ?? stranger;
+  const [unknownHistoryNode] =
+    [...all].find(([node, position]) => !isClaimant(node) && isUnknownHistory(record, position)) ?? [];
+  return adopteeOf(record) ?? record.rival ?? unknownHistoryNode;
 }
 
 function rivalRefusal(rival: string, node: string): Refusal {
@@ -79,7 +86,13 @@ function rivalRefusal(rival: string, node: string): Refusal {
   return { code: "rival", reason };
 }
 
-/** Why the copy on `node` may not succeed the last primary; undefined if it may. `all` includes its own position. */
+/**
+ * Why the copy on `node` may not succeed the last primary; undefined if it may. `all` includes its own position.
+ *
+ * The operator's choice overrides every rule. Any other copy must be of the record's database, face no rival, and reach
+ * the floor. That is enough if the end of the primary's log is known and the copy has it. After a crash that end is
+ * unknown, and the rules for asynchronous or synchronous replication decide.
+ */
 export function refusalOf(record: ReplicationRecord, node: string, all: Positions): Refusal | undefined {
   const { primary, floor, acks, followers } = record;
   const reachOn = (name: string): number => reachOf(record, all.get(name));
@@ -99,6 +112,7 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
 
   // The copy has everything: the primary stopped cleanly at the floor, or is back and has no more than this copy.
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
+  // The primary is back with more. If it was cut off (link-loss.ts), clients cannot reach it, so that bars no replica.
   if (reachOn(primary) > reach && record.cutOffAtMs === undefined) return lacks(reachOn(primary));
 
   // Asynchronous replication: being in sync is enough.

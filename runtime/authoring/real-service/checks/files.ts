@@ -49,6 +49,7 @@ function moveAside(path: string): boolean {
   }
 }
 
+/** Runs `work` while these files are moved aside. `when` describes that situation, for a message. */
 export async function withoutFiles(paths: readonly string[], work: (when: string) => Promise<void>): Promise<void> {
   const removed = paths.filter(moveAside);
   if (removed.length === 0) throw new NotChecked("the agent names no file that can be removed");

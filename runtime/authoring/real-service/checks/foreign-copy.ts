@@ -31,6 +31,10 @@ async function replaceByCopy(bench: Bench, pid: number, [program, args, options]
   });
 }
 
+/**
+ * Expects that a probe sees the copy, and that a stop either ends it or fails. `isServer`: the daemon accepts
+ * connections, so wait until the copy does too, or has exited.
+ */
 async function expectNoticed({ resource, service }: Bench, isServer: boolean): Promise<void> {
   const isSettled = () => !isServer || service.parts().length === 0 || service.parts().some(acceptsClients);
   await poll(isSettled, { intervalMs: POLL_MS, timeoutMs: resource.timeoutMs("start") });
@@ -38,7 +42,8 @@ async function expectNoticed({ resource, service }: Bench, isServer: boolean): P
   if (copy.length === 0 || !isSettled()) throw new NotChecked("the daemon's command does not work by hand");
 
   const { state, text } = await resource.probe();
-  // A daemon without clients may be only a marker, which nobody else would start.
+  // A daemon without clients may only mark where the agent is active, like `sleep infinity`. Nobody else would start
+  // it.
   if (state === "stopped" && !isServer) throw new NotChecked(`${WHEN}, ${text}, but it accepts no connections`);
   if (state === "stopped" || state === "refused") throw violation(RULE, WHEN, `${text} beside ${formatParts(copy)}`);
   recordEvidence();

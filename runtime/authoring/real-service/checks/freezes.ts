@@ -69,6 +69,7 @@ export const HANG_CHECKS: Checks = {
     const stopFrozen = (limitMs?: number) =>
       bench.whileFrozen(() => bench.stop("stops-a-hung-service", FROZEN, limitMs));
 
+    // Try a short timeout first, to save time. Only a failure within the agent's own timeout is a violation.
     await stopFrozen(SHORT_TIMEOUT_MS).catch(async (error: unknown) => {
       if (!(error instanceof Violation)) throw error;
       await bench.reset();

@@ -1,4 +1,5 @@
-// The check with a second instance of the service on the same machine.
+// The check of `systole conform --real` with a "sibling", a second instance of the service on the same machine. A stop
+// of the first instance must leave the sibling running.
 
 import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
@@ -24,6 +25,7 @@ export const SIBLING_CHECKS: Checks = {
       await sibling.operate("promote");
 
     const when = "beside a sibling";
+    // The top processes of the sibling: those that have appeared since its start.
     const others = without(leadersOf(service.parts()), own);
     const failure = await resource.operate("stop");
     recordEvidence();

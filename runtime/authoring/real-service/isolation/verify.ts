@@ -57,6 +57,7 @@ export function isolationProblems({ label, namespaces }: Outside): string[] {
     ...own
       .filter((namespace) => namespaces.includes(namespace))
       .map((namespace) => `the namespace ${namespace} is the machine's`),
+    // Process 1 is the shell that made the mounts (script.ts).
     ...(procLink("1/root") === undefined ? [] : ["the process that has made the mounts is within reach"]),
     ...mounts
       .filter((mount) => !isHarmlessDevice(mount) && (mount.source !== label || hasDevices(mount)))
