@@ -201,7 +201,8 @@ function openAgents(
 
     const planned = calls.plan(call, planOptions);
     if (calls.records.of(call.resource.id)?.code === undefined) return planned;
-    // The call may end the last use of the pinned code, whose process can then exit.
+    // The start record pins the code with which the resource was started (trust/pinned-code.ts). The call may end the
+    // last use of that code, whose process can then exit.
     return { ...planned, perform: (signal) => planned.perform(signal).finally(() => source.release(pinnedCode)) };
   };
   const load = ({ id, type }: ResourceIdentity) =>

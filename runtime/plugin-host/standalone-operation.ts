@@ -10,6 +10,10 @@ import { agentCall, OperationRun } from "../services/executor/run.ts";
 import { isUnknownAnswer } from "../services/executor/unknown-states.ts";
 import type { Operation } from "../services/operation.ts";
 
+/**
+ * Makes the calls that the executor would make for the operation, such as a start and the monitors that verify it.
+ * `OperationRun` decides each step, and `perform` calls the agent.
+ */
 export async function runOperation(
   operation: Operation,
   wasPromoted: boolean,

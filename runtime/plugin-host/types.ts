@@ -1,4 +1,5 @@
-// The interface between a node and its plugin host.
+// The interface between a node and its plugin host, which performs the calls of agents, fence devices, alert sinks and
+// the arbiter. README.md defines the terms, such as instance, start record, pinned and plugin lock.
 
 import type {
   ClusterNode,

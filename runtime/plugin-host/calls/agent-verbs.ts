@@ -46,6 +46,7 @@ function functionOf(call: AgentCall): {
     case "demote":
       return { path: `promotion.${verb}`, args: [], what: "promoted role" };
     case "veto":
+      // A veto asks the agent whether it objects to a planned change: to a stop on some nodes, or else to a promotion.
       if (meta["stopping"] !== undefined)
         return { path: "promotion.vetoStop", args: [{ nodes: meta["stopping"].split(" ") }], what: verb };
       return { path: "promotion.veto", args: [{ target: meta["target"], isPreview: "preview" in meta }], what: verb };
@@ -117,6 +118,7 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   return { outcome, report, reportProblem };
 }
 
+/** A veto returns nothing to allow the change, or its reason to refuse it. */
 function vetoOutcome(agent: CallableAgent, response: unknown): AgentOutcome {
   if (response === undefined || response === null) return { outcome: "done" };
   if (typeof response !== "string" || response.trim() === "")
@@ -124,7 +126,10 @@ function vetoOutcome(agent: CallableAgent, response: unknown): AgentOutcome {
   return { outcome: "error", code: "generic", reason: redactedLine(agent, response) };
 }
 
-/** The reason why a resource with these CIB parameters must not have several clone instances, if any. */
+/**
+ * The reason why a resource with these CIB parameters must not have several clone instances, if any. An agent declares
+ * that as `exclusive`, whose `unless` lists the parameter values that lift the rule.
+ */
 function cloneRefusal(
   { exclusive, parameters: schema }: Manifest,
   parameters: Readonly<Record<string, string>>,
@@ -171,9 +176,11 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
   const { name, functions, reloadable } = agent.manifest;
   const { path, args, what } = functionOf(call);
   const isImplemented = functions.includes(path);
+  // A reload applies changed parameters, unless the operator has requested it to make the service reread its files.
   const takesNewValues = verb === "reload" && reloadable !== undefined && !(REQUESTED_RELOAD in call.meta);
   if (takesNewValues && !isImplemented) return await tryNewValues(agent);
 
+  // An agent without these functions has no objection. `args[0]` is the notification, if the call describes one.
   const isOptional = verb === "notify" || verb === "veto";
   if ((isOptional && !isImplemented) || (verb === "notify" && args[0] === undefined))
     return { outcome: { outcome: "done" } };

@@ -1,5 +1,9 @@
 // Performs the calls of resource agents. The dispatcher (services/start-records/) decides what to invoke; this file
 // resolves the secrets of each invocation, and hands it to a plugin or a script.
+//
+// A call, such as "stop web", may take several invocations (runs) of the agent. A start record says with which agent
+// and parameters a resource was started here. A watch triggers a monitor at an event such as the exit of a process
+// (watches.ts). `isNative` is true for a plugin. ../README.md follows one call.
 
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
@@ -114,6 +118,7 @@ export class AgentCalls {
         diagnosis.watch(call, signal, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
         const run = () =>
           this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal, isRepeatable));
+        // Any verb but a monitor may leave processes running, which `asOperation` tracks.
         return call.verb === "monitor" ? run() : asOperation(id, run);
       },
       failed: failureOutcome,
@@ -212,10 +217,15 @@ export class AgentCalls {
     const isError = outcome.outcome === "unknown" || (outcome.outcome === "error" && outcome.code !== "unimplemented");
     if (isError && (!hasBegun || attempt.obstacle !== undefined))
       return { ...attempt, obstacle: await this.#obstacleTo(invocation.call, outcome.reason, signal) };
+    // An agent that may be unable to log in cannot tell whether the service is dead, so the host adds what it knows.
     return invocation.mayBeBlind ? { ...attempt, hasDied: await this.#hasDied(resource.id, signal) } : attempt;
   }
 
-  /** Classifies why an agent could not be called. For the monitor of a service that may run, the host looks further. */
+  /**
+   * Classifies why an agent could not be called. Usually that says nothing about the service ("agent"). For the monitor
+   * of a service that may run, the host looks for proof without the agent: that the service has died, or that the node
+   * is broken.
+   */
   async #obstacleTo({ verb, resource: { id } }: AgentCall, reason: string, signal: AbortSignal): Promise<Obstacle> {
     if (verb !== "monitor" || !this.mayRun(id)) return "agent";
     if (await this.#hasDied(id, signal)) return "dead-service";
@@ -289,6 +299,7 @@ export class AgentCalls {
     });
   }
 
+  /** Keeps systemd from stopping a container or virtual machine before the cluster does (shutdown-order.ts). */
   async #orderAtShutdown({ resource, parameters, meta }: AgentCall, { watches }: Watched): Promise<void> {
     const target =
       agentName(resource) === "ocf:heartbeat:podman"
@@ -317,6 +328,7 @@ export class AgentCalls {
 
   /** Publishes or withdraws the resource's report. Each monitor, stop and release replaces it, whatever the outcome. */
   #report({ verb, resource, meta }: AgentCall, report: Attempt["report"]): void {
+    // Such a monitor only answers a question, and must leave no trace.
     if (UNRECORDED_MONITOR in meta) return;
     if (verb === "monitor" || verb === "stop" || verb === "release") this.#deps.onReport?.(resource.id, report);
   }

@@ -89,6 +89,7 @@ export class AlertCalls {
     const endsMs = performance.now() + timeoutMs;
     const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), signal);
     const instance = await this.#instance(sink, manifest);
+    // A call without an alert only checks that the plugin loads, and accepts its parameters.
     if (alert === undefined) return { outcome: "done" };
     try {
       const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(signal, endsMs));

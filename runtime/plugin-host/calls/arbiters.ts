@@ -1,5 +1,6 @@
-// Calls the arbiter plugin with this node's parameters. Any unclear result is an error, which the kernel treats as
-// "possibly applied".
+// Calls the arbiter plugin with this node's parameters. An arbiter breaks ties for quorum. It holds one text, which
+// `replace` changes only if its tag (its version) is still the expected one. Any unclear result is an error, which the
+// kernel treats as "possibly applied".
 
 import type { ArbiterCall, ArbiterOutcome } from "../../kernel/messages.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
@@ -66,6 +67,7 @@ export class ArbiterCalls {
       const { manifest, pluginProcess } = await this.#plugins.load("arbiter", setting.plugin, signal);
       instance = await createInstance(manifest, SUBJECT, setting.parameters, this.#deps);
       const caller = instance.caller(signal);
+      // The number in each `call` is the position of `ctx` among the function's arguments.
       if (call.verb === "read") return readOutcome(await pluginProcess.call("read", [], 0, caller));
       const { text, expectedTag } = call;
       const wanted = { text, ...given({ expectedTag }) };

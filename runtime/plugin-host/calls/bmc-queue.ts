@@ -119,17 +119,17 @@ export class BmcQueue {
       const { bmcs, urgency } = entry.call;
       const conflicting = (list: readonly Entry[]) =>
         list.filter((other) => other !== entry && overlap(other.call.bmcs, bmcs));
-      const isKeptOff = urgency === "monitor" && overlap(bmcs, reserved);
+      const isMonitorOfReservedBmc = urgency === "monitor" && overlap(bmcs, reserved);
       const before = conflicting(entries.slice(0, at));
 
       if (entry.attempt !== undefined) {
-        if (isKeptOff || before.some((other) => rank(other) > rank(entry)))
+        if (isMonitorOfReservedBmc || before.some((other) => rank(other) > rank(entry)))
           entry.attempt.abort(new Error("A fence needs the BMC."));
         continue;
       }
 
       const areBmcsFree = conflicting(entries).every(({ attempt }) => attempt === undefined);
-      if (!isKeptOff && before.length === 0 && areBmcsFree) {
+      if (!isMonitorOfReservedBmc && before.length === 0 && areBmcsFree) {
         entry.attempt = createController();
         entry.admit?.(entry.attempt);
       }

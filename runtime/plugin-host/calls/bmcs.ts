@@ -26,11 +26,16 @@ function bmcKey(address: string, port: string | undefined): string {
 
 /** The BMC of an installed fence agent. An agent without an address is serialized by its resource, as in Pacemaker. */
 function bmcsOfAgent({ id, type, parameters }: DeviceCall["device"]): readonly string[] {
+  // The operator has allowed concurrent actions with `pcmk_action_limit`, so nothing is queued.
   if (deviceActionLimit({ type, settings: parameters }) > 1) return [];
   const address = AGENT_ADDRESS.map((name) => parameters[name]).find((value) => value !== undefined);
   return [address === undefined ? `resource ${id}` : bmcKey(address, parameters["ipport"])];
 }
 
+/**
+ * The BMCs of a plugin's call. `parameter` may list several addresses. If the target names one of them, as ADDRESS or
+ * ADDRESS/..., the call uses only that one.
+ */
 function bmcsOfPlugin({ device: { parameters }, target = "" }: Addressed, parameter: string): readonly string[] {
   const all = splitArguments(parameters[parameter] ?? "") ?? [];
   const named = all.filter((address) => address === target.split("/")[0]);

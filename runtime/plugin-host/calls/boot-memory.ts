@@ -3,6 +3,9 @@
 //
 // It holds a copy of the state file of each resource that may run, the log of the node's processes, and the node's
 // memory of fencing.
+//
+// A state file has the start record of its resource, which says that the resource was started here, and how
+// (services/start-records/). Without that record, the node would not know that the resource may run.
 
 import { createHash, randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";

@@ -25,6 +25,7 @@ const ENDED = new Error("The call has ended.");
 
 /** The work of a call, and the outcome for each way in which it can end. */
 export interface CallPlan<Outcome> {
+  /** The id of the resource, device or alert recipient. */
   readonly subject: string;
   readonly plugin: string;
   perform(signal: AbortSignal): Promise<Outcome>;
@@ -120,8 +121,9 @@ class Call<Outcome> {
   }
 
   /**
-   * Times the call out at its deadline. Only time in which this node could run counts: a stall is not the plugin's
-   * fault.
+   * Times the call out at its deadline. Only time in which this node could run counts (`runClock`): a stall is not the
+   * plugin's fault. The deadline is a function, because it moves while the link of a remote node is broken
+   * (`linkWait`).
    */
   #watchDeadline(deadlineMs: () => number): void {
     const leftMs = deadlineMs() - runClock.nowMs();

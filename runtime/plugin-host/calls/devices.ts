@@ -49,11 +49,13 @@ function identityIn(output: unknown): DeviceOutcome {
   return { outcome: "identity", ...given({ uuid: text(uuid), hostName: text(hostName) }) };
 }
 
+/** The delays that the device declares for switching off, if any (sdk/fence-device.ts). */
 function timingOf({ device }: Manifest): OffTiming | undefined {
   const { settleMs = 0, minOffMs = 0 } = device ?? {};
   return settleMs + minOffMs === 0 ? undefined : { settleMs, minOffMs };
 }
 
+/** Calls the plugin's function for the verb. The number in each `call` is the position of `ctx` among its arguments. */
 async function performDeviceCall(
   call: DeviceCall,
   plugins: Pick<PluginPool, "load">,

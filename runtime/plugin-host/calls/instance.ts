@@ -1,5 +1,8 @@
 // Creates instances. An instance is a plugin bound to one resource or device: it has the parameters, the grants that
 // follow from them, a tagged log, and the secrets to redact.
+//
+// A grant is an approved permission of the manifest, with the parameters filled in. ../README.md defines the other
+// terms.
 
 import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
@@ -148,7 +151,7 @@ function describeInstance({ kind, name }: Manifest, resource: string): string {
   return `${resource} (${referenceOf(kind, name)})`;
 }
 
-/** Like `createInstance`, for parameters whose secrets are resolved already. */
+/** Like `createInstance`, for parameters whose secrets are resolved already. `read` parses and validates them. */
 export function bindInstance(
   plugin: Manifest,
   resource: string,
@@ -159,8 +162,12 @@ export function bindInstance(
 ): Instance {
   const { name, permissions } = plugin;
   const path = pluginPath(plugin.kind, name);
-  const { values, secrets: marked } = read(plugin.parameters, resolved.given, describeInstance(plugin, resource));
-  const secrets = [...marked, ...resolved.secrets];
+  const { values, secrets: declaredSecrets } = read(
+    plugin.parameters,
+    resolved.given,
+    describeInstance(plugin, resource),
+  );
+  const secrets = [...declaredSecrets, ...resolved.secrets];
   const clean = redacting(secrets);
 
   const onDenied = throttleDenials((text, code) =>

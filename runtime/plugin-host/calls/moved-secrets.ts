@@ -1,11 +1,15 @@
 // Updates the start records when a value moves into a secret of the cluster, or out of one. Otherwise a service would
 // be monitored and stopped with a password that no rotation reaches, or with a secret that was deleted.
+//
+// A start record has the parameters with which a service was started, and "pins" the revision of each secret that it
+// was started with (secret-values.ts).
 
 import { referencedSecret } from "../../model/records/cluster-secrets.ts";
 import { type StartRecords, secretKey } from "../../services/start-records/records.ts";
 import type { ConfiguredValue } from "../types.ts";
 import type { SecretValues, Values } from "./secret-values.ts";
 
+/** Gives a start record the configured form of each parameter whose form has changed, but whose value is the same. */
 export async function followMovedSecrets(
   records: StartRecords,
   configuredValue: ConfiguredValue,
@@ -22,7 +26,8 @@ export async function followMovedSecrets(
     const record = records.of(id);
     if (was.value === undefined || was.value !== is.value || record?.parameters[name] !== started) return;
 
-    // Moves the pinned revision to the new reference. A pin of the old secret's current revision becomes the new one's.
+    // Moves the pin from the old reference to the new one. If it named the old secret's current revision, it names the
+    // new one's. A pin of an older revision stays, because the service still has that value.
     const { [secretKey(name, started)]: pin = was.revision, ...pins } = record.secrets ?? {};
     if (is.revision !== undefined)
       pins[secretKey(name, configured)] = pin === undefined || pin === was.revision ? is.revision : pin;

@@ -1,5 +1,7 @@
-// Validates the paths that an agent declares, and marks those outside its read permission, before or after their links
-// are resolved. Data paths need no permission: only their location is used, and the agent does not learn it.
+// Validates the paths that an agent declares for its service (`ResourcePaths` in the SDK). The node compares those
+// files between nodes (../survey/), and an agent must not learn from that what it may not read. So a path is marked
+// `isRestricted` if it is outside the agent's read permission, before or after its links are resolved. Data paths need
+// no permission: only their location is used, and the agent does not learn it.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
@@ -92,6 +94,10 @@ async function mayRead(grants: Instance["grants"], path: string, realPath: strin
   );
 }
 
+/**
+ * Checks the result of an agent's `paths`. A path that cannot be used is left out, with a problem. For a data path,
+ * that problem is also the `failure` of the result.
+ */
 export async function checkPaths(answer: unknown, instance: Instance, signal: AbortSignal): Promise<PathsFinding> {
   if (!declaration.Check(answer))
     throw new Error("The agent's paths are not a ResourcePaths; this is a bug of the agent.");

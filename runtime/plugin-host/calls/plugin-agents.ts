@@ -1,4 +1,8 @@
 // Runs the functions of resource agent plugins, and maps their results to executor outcomes.
+//
+// A start record keeps the code, the permissions and the defaults with which a resource was started
+// (services/start-records/). They are used again to monitor and stop it, even if its plugin has changed since.
+// "Written" parameters are those that the configuration sets, as opposed to defaults.
 
 import { isDeepStrictEqual } from "node:util";
 import type { TObject } from "typebox";
@@ -165,6 +169,7 @@ export class PluginAgents {
       const placement = placementOf(call);
       const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable, placement });
       const caller = UNRECORDED_MONITOR in call.meta ? withoutTraces(full) : full;
+      // 0: the context is the function's first argument.
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
       const listWatches = () =>
         invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));
@@ -174,6 +179,7 @@ export class PluginAgents {
       if (call.verb === "stop" && result.outcome.outcome === "done" && manifest.permissions.promotionScore === true)
         this.#deps.onAttribute(promotionAttribute(id), null);
       attempt = {
+        // If only the recorded code still runs, a running service is reported as degraded: it could not start again.
         ...asUnstartable(result, problem),
         ...(call.verb === "reload" && { renames: renamesOf(manifest.parameters) }),
         ...(manifest.functions.includes("watch") && { listWatches }),
@@ -203,6 +209,10 @@ export class PluginAgents {
     this.#deps.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource });
   }
 
+  /**
+   * The instance for an invocation: the cached one if nothing has changed. For a resource that may be running
+   * (`isLenient`), invalid parameters are left out, so that it can still be monitored and stopped.
+   */
   #instance(invocation: Invocation, resolved: ResolvedParameters<string>, manifest: Manifest): BoundInstance {
     const { call, permissions, defaults, isLenient } = invocation;
     const { id } = call.resource;

@@ -3,6 +3,10 @@
 // paths.
 //
 // Both calls bypass the executor and the start records, so they leave no history, and no operation waits for them.
+//
+// The `cause` of a result tells the cluster whether starting another resource could help: a missing `file` may be on a
+// file system that is not mounted here yet, whereas no resource supplies what is `local`. `isNative` is true for a
+// plugin, as opposed to a script or a unit.
 
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import type { PreflightResult } from "../../../sdk/mod.ts";

@@ -39,7 +39,7 @@ export interface TracedCalls {
   readonly last: number;
 }
 
-const BAD: ReadonlySet<unknown> = new Set(["error", "timeout", "unknown", "failed", "refused", "gone"]);
+const FAILED_OUTCOMES: ReadonlySet<unknown> = new Set(["error", "timeout", "unknown", "failed", "refused", "gone"]);
 
 function truncate(text: string): string {
   return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
@@ -56,7 +56,7 @@ function endOf(outcome: object): Pick<TracedCall, "outcome" | "reason" | "good">
   const reason: unknown = Reflect.get(outcome, "reason");
   return {
     outcome: String(output),
-    good: !BAD.has(output),
+    good: !FAILED_OUTCOMES.has(output),
     ...(typeof reason === "string" ? { reason: truncate(reason) } : {}),
   };
 }
@@ -85,13 +85,13 @@ export class CallRecorder {
     if (!this.isTracing) return outcome;
     const beganMs = performance.now();
     const shown = shownName(kind, plugin);
-    const done: CallInProgress = { shown, deeds: [], log: this.#between.get(shown) ?? [], more: 0 };
+    const progress: CallInProgress = { shown, deeds: [], log: this.#between.get(shown) ?? [], more: 0 };
     this.#between.delete(shown);
-    this.#inProgress.set(subject, done);
+    this.#inProgress.set(subject, progress);
     void outcome.then((end) => {
-      if (this.#inProgress.get(subject) === done) this.#inProgress.delete(subject);
+      if (this.#inProgress.get(subject) === progress) this.#inProgress.delete(subject);
       const tookMs = performance.now() - beganMs;
-      const { deeds, more, log } = done;
+      const { deeds, more, log } = progress;
       this.#record(kind, plugin, { subject, verb, tookMs, ...endOf(end), deeds, more, ...(log.length > 0 && { log }) });
     });
     return outcome;

@@ -106,6 +106,10 @@ export class ReportPublisher {
     return this.#attributes.get(name) !== undefined;
   }
 
+  /**
+   * Writes the attribute, or schedules that for the end of the minimum gap. A withdrawal and a worse report are written
+   * at once. Of the reports of several instances, a degraded one is preferred.
+   */
   #flush(name: string, attribute: AttributeState): void {
     clearTimeout(attribute.timer);
     const reports = [...attribute.reports.values()];

@@ -83,7 +83,8 @@ export class SecretValues {
 
       const pinned = this.#valueOf(resource, pin) ?? stored.find(({ revision }) => revision === pin)?.value;
       if (pinned !== undefined) return { ...reading, pinned: hold(pinned) };
-      // The pinned value is gone. That proves a change, unless the pin is an HMAC with another key.
+      // The pinned value is gone. That proves a change, unless the pin is an HMAC with another key, which cannot be
+      // compared. Only an HMAC has a dot, and its first part identifies the key (`#revisionOf`).
       return { ...reading, isPinLost: !pin.includes(".") || pin.startsWith(this.#hmac("")) };
     });
 

@@ -1,4 +1,5 @@
-// Keeps the start records in the per-instance state files of this node.
+// Keeps the start records in the per-instance state files of this node. A start record says with which agent and
+// parameters a resource was started here (services/start-records/).
 
 import { join } from "node:path";
 import { bootId } from "../../os/processes/proc.ts";

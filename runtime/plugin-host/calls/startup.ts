@@ -52,6 +52,7 @@ function deferred<Outcome>(
 /** Defers only operations. An operator's request is not deferred, because no executor would retry it. */
 function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, load: LoadAgent): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
+  // Only a plugin (`isNative`) has a sandbox.
   if (!isNative(resource) || verb === "action" || verb === "veto" || REQUESTED_RELOAD in call.meta) return plan;
   return deferred(plan, timeoutMs, () => load(resource));
 }

@@ -1,5 +1,6 @@
 // Looks for a cheap sign that a service runs here, such as an active unit or a mount, without starting a process. The
-// sign decides only whether the agent is asked for a stray copy (strays.ts), never what the result is.
+// sign decides only whether the agent is asked for a stray copy, which is a service that runs here although the cluster
+// has not started it (strays.ts). It never decides the result.
 
 import { join } from "node:path";
 import { unitOf } from "../../model/agent-names.ts";
@@ -32,6 +33,7 @@ async function signOfUnit(unit: string): Promise<boolean | undefined> {
 /** Whether there is a sign of the service of a plugin or a unit. Undefined if there is no sign either way. */
 export async function signOfService({ resource, parameters }: StrayCall): Promise<boolean | undefined> {
   const { unitParameter = "", mountParameter = "", diskParameter = "" } = BUNDLED_TRAITS[agentName(resource)] ?? {};
+  // A plugin names its unit in a parameter. For a system service, the type is the unit.
   const unit = isNative(resource) ? parameters[unitParameter] : resource.type;
   if (unit !== undefined) return await signOfUnit(unitOf(unit));
 

@@ -47,8 +47,10 @@ function isUnit({ class: name }: StrayCall["resource"]): boolean {
 }
 
 /**
- * Whether this round asks for the resource. A "light" round follows the sign, or else asks only agents that already
- * run.
+ * Whether this round of the search asks for the resource. A script is asked only in the scope "scripts", because its
+ * monitor may write. Plugins and units are always asked, except in a "light" round, which avoids starting processes.
+ * There a cheap sign of the service decides (stray-signs.ts). If there is none either way, an agent is asked unless its
+ * process would have to be started.
  */
 async function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): Promise<boolean> {
   const { resource, scope } = call;
@@ -56,6 +58,7 @@ async function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): Promise<
   return scope !== "light" || ((await signOfService(call)) ?? !isIdle(resource));
 }
 
+/** Asks an agent that is no plugin: systemd for a unit, or else the script's monitor. */
 async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSignal): Promise<StrayFinding> {
   const { resource, parameters, meta } = call;
   if (!deps.scripts.serves(resource)) return ABSENT;

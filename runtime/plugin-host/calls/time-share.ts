@@ -1,5 +1,5 @@
-// Ends an invocation before the deadline of its call, so that an agent that hangs with a wrong password leaves time for
-// the next attempt.
+// Ends an invocation (one run of an agent) before the deadline of its call. After a password has changed, a call may
+// try several values in turn, and an agent that hangs with the wrong one must leave time for the next.
 
 import { linkWait } from "../../os/clock.ts";
 import { createController, LONGEST_TIMER_MS, resultWithin } from "../../os/deadline.ts";
@@ -24,7 +24,8 @@ export async function withinShare(
   // Many agents derive from their timeout when to kill the service.
   const shortened = { ...call, timeoutMs, meta: { ...call.meta, timeout: `${timeoutMs}` } };
   const running = run({ ...invocation, call: shortened }, controller.signal, nowMs + timeoutMs);
-  // Waits for the share, and for any time by which deadlines were postponed meanwhile.
+  // Waits for the share. On a remote node, deadlines are postponed while the link to the cluster is broken
+  // (`linkWait`), so the time by which that has happened meanwhile is waited for too.
   for (let leftMs = timeoutMs; leftMs > 0; ) {
     const extensionMs = linkWait.postpone(0);
     const attempt = await resultWithin(leftMs, running);
@@ -34,6 +35,7 @@ export async function withinShare(
 
   const reason = `${call.resource.id} ${call.verb} did not end within ${timeoutMs} ms.`;
   controller.abort(new Error(reason));
+  // Any verb but a monitor changes the service, so it gets time to end before the next attempt begins.
   if (call.verb !== "monitor") await resultWithin(END_TIMEOUT_MS, running);
   return { outcome: { outcome: "timeout", reason } };
 }

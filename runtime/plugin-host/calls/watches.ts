@@ -37,7 +37,9 @@ interface Subscription {
   readonly list: string;
   /** The parts of the service that are gone. */
   readonly lost: Set<Watch>;
-  /** The lost parts without which the agent has still reported the service as running. */
+  /**
+   * The parts that were already gone when the agent last reported the service as running. Their loss proves nothing.
+   */
   readonly dispensable: Set<Watch>;
   readonly daemon: Watched["daemon"];
   isOutdated: boolean;
@@ -105,7 +107,8 @@ export class Watches {
     const before = this.#subscriptions.get(resource);
     const list = JSON.stringify(watches);
 
-    // The events of a condition alternate between its loss and its return.
+    // The events of a condition alternate between its loss and its return. A lost carrier triggers a monitor, but does
+    // not count as a lost part of the service.
     const lost = before?.list === list ? before.lost : new Set<Watch>();
     const subscribeTo = (watch: Watch) =>
       subscribe(watch, () => {
@@ -124,8 +127,8 @@ export class Watches {
         resource,
         watchProcess(daemon.pid, () => lives(daemon), onEvent),
       );
-    // The daemon has exited since the first monitor saw it. Later, an agent may rightly report a service without its
-    // daemon.
+    // The daemon has exited between the first monitor and this subscription, so that event was missed. After a later
+    // monitor it is no event: an agent may rightly report a service as running without its daemon.
     else if (daemon === "ended" && before === undefined) onEvent();
   }
 

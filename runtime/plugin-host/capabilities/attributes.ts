@@ -26,17 +26,17 @@ export interface AttributeParts {
 }
 
 export function grantedAttributes(
-  { node: own, view, grants, limits, setAttribute: notify }: AttributeParts,
+  { node: ownNode, view, grants, limits, setAttribute }: AttributeParts,
   guard: Guard,
 ): Attributes {
-  const named = (name: string): string => {
+  const validName = (name: string): string => {
     if (!ATTRIBUTE_NAME.test(name))
       throw new AgentError("generic", `${JSON.stringify(name)} is not the name of an attribute.`);
     return name;
   };
 
-  const checked = (name: string): string => {
-    named(name);
+  const writableName = (name: string): string => {
+    validName(name);
     if (RESERVED_NAMES.test(name))
       throw new AgentError("privileges", `The attribute ${name} controls the cluster itself; no plugin may set it.`);
     grants.check({ kind: "attributes", name });
@@ -45,8 +45,8 @@ export function grantedAttributes(
   };
 
   return {
-    get: guard(async (name, node = own) => {
-      grants.check({ kind: "attributes", name: named(name) });
+    get: guard(async (name, node = ownNode) => {
+      grants.check({ kind: "attributes", name: validName(name) });
       limits.count("cluster");
       return viewOrRefuse(view).attribute(node, name);
     }),
@@ -55,8 +55,8 @@ export function grantedAttributes(
         throw new AgentError("generic", `The value of ${name} has more than ${ATTRIBUTE_VALUE_LIMIT} characters.`);
       if (plainText(value) !== value)
         throw new AgentError("generic", `The value of ${name} contains non-printable characters.`);
-      notify(checked(name), value, dampeningMs);
+      setAttribute(writableName(name), value, dampeningMs);
     }),
-    remove: guard(async (name) => notify(checked(name), null)),
+    remove: guard(async (name) => setAttribute(writableName(name), null)),
   };
 }

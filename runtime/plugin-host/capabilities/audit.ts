@@ -77,7 +77,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
   };
 
   let stream = open();
-  let renamed = Promise.resolve();
+  let oldFilesClosed = Promise.resolve();
   let dropped = 0;
   return {
     write(line) {
@@ -90,13 +90,13 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
       stream.write(`${escapeControls(JSON.stringify(line))}\n`);
     },
     reopen() {
-      const before = [renamed, end(stream)];
-      renamed = Promise.all(before).then(() => undefined);
+      const before = [oldFilesClosed, end(stream)];
+      oldFilesClosed = Promise.all(before).then(() => undefined);
       stream = open();
       dropped = 0;
     },
     async close() {
-      await Promise.all([renamed, end(stream)]);
+      await Promise.all([oldFilesClosed, end(stream)]);
     },
   };
 }

@@ -1,5 +1,8 @@
 // Builds the `ctx` of one call. It has only the declared capabilities; each checks the grants first, and is revoked at
 // the deadline. Sandboxed plugins reach it through sandbox/host-calls.ts, and transports get it directly.
+//
+// A grant is an approved permission of the plugin's manifest (grants.ts). `guard` wraps a capability so that it fails
+// once the call has ended. ../README.md defines the other terms.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError, commandTimeout } from "../../../sdk/errors.ts";
@@ -129,6 +132,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   const parts = { ...shared, grants: withResolvedNames(shared.grants, call.signal), isRepeatable: call.isRepeatable };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { signal } = call;
+  // On a remote node, the deadline moves while the link to the cluster is broken.
   const endsMs = linkWait.postpone(call.endsMs ?? Number.POSITIVE_INFINITY);
   const guard = abortGuard(signal);
 
@@ -308,10 +312,10 @@ function keyOf({ pid, startTicks, bootId: boot }: ProcessIdentity): string {
 function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Required<Processes> {
   keepMemoryReader();
 
-  const shown = new Set<string>();
+  const foundKeys = new Set<string>();
   const send = async (identities: readonly ProcessIdentity[], signal: NodeJS.Signals): Promise<void> => {
     for (const identity of identities) {
-      if (!shown.has(keyOf(identity)))
+      if (!foundKeys.has(keyOf(identity)))
         throw new AgentError(
           "generic",
           `Process ${identity.pid} was not found by a granted marker or pid in this call, so it is not killed.`,
@@ -332,14 +336,14 @@ function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard):
     find: guard(async (query) => {
       if ("marker" in query) grants.check({ kind: "processes", marker: query.marker });
       const found = await limits.during("processes", () => findProcesses(query));
-      if ("marker" in query) for (const identity of found) shown.add(keyOf(identity));
+      if ("marker" in query) for (const identity of found) foundKeys.add(keyOf(identity));
       return found;
     }),
     inspect: guard(async (pid) => {
       grants.check(pidRequest(pid));
       const { liveProcess } = await import("../../os/processes/inspect.ts");
       const found = await limits.during("processes", () => liveProcess(pid));
-      if (found !== undefined) shown.add(keyOf(found.identity));
+      if (found !== undefined) foundKeys.add(keyOf(found.identity));
       return found;
     }),
     signal: guard((identity, signal) => send([identity], signal)),

@@ -1,4 +1,7 @@
 // `ctx.daemon.check`: looks for what the start of a daemon needs, in the same way as the start, and starts nothing.
+//
+// The `cause` of a result tells the cluster whether starting another resource could help: a missing `file` may be on a
+// file system that is not mounted here yet, whereas no resource supplies what is `local`.
 
 import { dirname, resolve } from "node:path";
 import { type DaemonOptions, isAgentError, type NotReady, type PreflightResult } from "../../../sdk/mod.ts";

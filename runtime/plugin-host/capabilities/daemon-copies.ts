@@ -1,5 +1,9 @@
 // `ctx.daemon.findCopies` and `stopCopy`: find the processes that run a daemon's command or occupy its addresses, and
 // stop them. copies/ compares one process with the daemon's declaration.
+//
+// A target is the declared command, or one behind its wrapper (copies/target.ts). The matches `command` and `program`
+// prove a copy, which may then be stopped; `possible` and `address` do not (copies/rule.ts).
+// docs/reference/daemon-copies.md has the rules.
 
 import { isIP } from "node:net";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
@@ -42,11 +46,21 @@ interface Scan {
   readonly required: readonly Listener[] | undefined;
 }
 
+/**
+ * Whether only a process that listens at `listener` can be a copy. With declared data, a process that listens nowhere
+ * can be one too.
+ */
 function needsListener({ listener, data = [] }: DeclaredCommand): boolean {
   return listener !== undefined && data.length === 0;
 }
 
-/** How a process matches one target. Undefined if it does not. */
+/**
+ * How a process matches one target. Undefined if it does not. `held` are its sockets at the declared addresses, and
+ * `served` adds those of its descendants.
+ *
+ * A target with `configuredBy` is recognised by its configuration file alone. On a node from which the resource is
+ * excluded (`needsData`), a similar server is another service, so there it must use the declared data in any case.
+ */
 async function likenessOf(
   candidate: Candidate,
   held: readonly Listener[],
@@ -110,13 +124,15 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   const likeness = await judge(candidate, held, scan);
   if (likeness === undefined) return undefined;
 
-  // A match is only `possible` while the process may have other files than the daemon.
+  // A process that is only a possible copy anyway is not searched for further configuration. Any doubt turns a proof
+  // into `possible`.
   const proven = likeness.match === "possible" ? [] : likeness.targets;
   const doubt = await doubtOf(candidate, proven, scan.files);
   const match = doubt === undefined || likeness.match === "address" ? likeness.match : "possible";
 
   const name = procText(`${pid}/comm`)?.trim();
   const unit = serviceUnitOf(pid);
+  // What a node starts inherits a mark and a token, by which it can be recognised (os/processes/README.md).
   const isManaged = (markOf(pid) ?? (await tokenOf(pid, ticksSinceBoot()))) !== undefined;
   const startedBy = isManaged ? "cluster" : "other";
   return { identity: live.identity, ...given({ name, unit, doubt }), startedBy, match, ...addressesOf(held) };
@@ -135,6 +151,8 @@ export async function findCopies(
   signal: AbortSignal,
 ): Promise<DaemonCopy[]> {
   const required = search.listener && (await findListeners([withoutName(search.listener)]));
+  // Without a program, only the occupants of the addresses are wanted. If a socket is needed and none listens, the
+  // processes are not scanned.
   const hasProgram = search.program !== "";
   const listeners = [...(await findListeners(search.addresses)), ...((!hasProgram && required) || [])];
   const needsSocket = !hasProgram || (needsListener(search) && required?.length === 0);
@@ -143,13 +161,13 @@ export async function findCopies(
   const files = new Files();
   const targets = hasProgram ? await resolveTargets(search, files) : [];
   const scan = { targets, files, listeners, required };
-  const unheld = new Set(listeners.map(({ socket }) => socket));
+  const socketsWithoutHolder = new Set(listeners.map(({ socket }) => socket));
 
   const examined: Promise<DaemonCopy | undefined>[] = [];
   for (const [index, pid] of allPids().entries()) {
     if (index % SCAN_SLICE === 0) await nextTurn(undefined, { signal });
     const held = await heldBy([pid], listeners);
-    for (const { socket } of held) unheld.delete(socket);
+    for (const { socket } of held) socketsWithoutHolder.delete(socket);
     if (held.length > 0 || targets.some((target) => mayRunTarget(pid, target))) examined.push(copyOf(pid, held, scan));
   }
   const found = (await Promise.all(examined)).filter((copy) => copy !== undefined);
@@ -162,10 +180,10 @@ export async function findCopies(
         ofInstance.some(({ pid }) => pid === copy.identity?.pid) ? { ...copy, startedBy: "instance" } : copy,
     )
     .sort((a, b) => (a.identity?.startTicks ?? 0) - (b.identity?.startTicks ?? 0));
-  if (unheld.size === 0) return copies;
+  if (socketsWithoutHolder.size === 0) return copies;
 
   // No visible process holds these sockets. They are listed again, because one may have been closed during the scan.
-  const hidden = (await findListeners(search.addresses)).filter(({ socket }) => unheld.has(socket));
+  const hidden = (await findListeners(search.addresses)).filter(({ socket }) => socketsWithoutHolder.has(socket));
   return hidden.length === 0
     ? copies
     : [...copies, { startedBy: "unknown", match: search.needsData ? "address" : "possible", ...addressesOf(hidden) }];
@@ -191,6 +209,7 @@ export async function stopCopy(
   let isKilling = false;
   for (let retry = 0; left.length > 0; retry += 1) {
     isKilling ||= await isGraceOver(pids());
+    // The copy gets the signal first, and its descendants once it has exited. After the grace period, all are killed.
     for (const identity of isKilling || !isAlive(copy) ? left : [copy]) {
       if (isKilling || !signalled.has(identity.pid)) signalProcess(identity, isKilling ? "SIGKILL" : signal);
       signalled.add(identity.pid);

@@ -4,6 +4,9 @@
 //
 // A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's
 // descriptors.
+//
+// `ownFacts` and `watchOwnFile` work only on the file systems that the node itself depends on. Any other path is
+// "foreign": it may hang, so a separate process, the file helper, accesses it (os/files/resource-files.ts).
 
 import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/errors.ts";
@@ -34,6 +37,7 @@ export const MAX_MANAGED_BYTES = MEBIBYTE;
  */
 const MAX_CUSTOM_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
+/** The size of the tail that a truncation keeps. */
 export const KEPT_BYTES = 256 * 1024;
 const CUT_NOTE = /^\[Systole cut this file: (\d{1,15}) earlier bytes were dropped\.\]\n/;
 const MAX_NOTE_BYTES = 100;
@@ -137,6 +141,7 @@ export interface LogFile {
   readonly path: string;
   /** The file's device and inode. Unknown for a daemon that an earlier release has started. */
   readonly file?: string | undefined;
+  /** The daemon, whose descriptors lead to the file after a rename. 0 if none is known. */
   readonly pid: number;
   /** The operator chose the path. */
   readonly named: boolean;
@@ -250,6 +255,7 @@ class GuardedFile {
     const before = this.#size;
     const size = await truncateOutput(this.#logFile).catch((error: unknown) => ignoreSystemError(error) ?? null);
     if (this.#isClosed) return;
+    // Null: the check has failed, and is repeated. A foreign file cannot be watched, so it is polled.
     if (size === null || isForeign(this.#logFile.path)) return this.#checkIn(IDLE_POLL_MS);
     // Not a regular file, or gone with its daemon: it cannot grow.
     if (size === undefined) return;

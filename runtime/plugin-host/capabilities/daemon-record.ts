@@ -9,12 +9,16 @@ import type { InstanceState } from "./state.ts";
 const RECORD_KEY = "host:daemon";
 
 const recordMembers = {
+  /** A random name that the daemon's descendants inherit, by which they can be found (os/processes/README.md). */
   token: Type.String(),
-  /** The directory of its control group. Absent on the fallback, and in records up to release 0.3.0. */
+  /** The directory of its control group. Absent if none could be created, and in records up to release 0.3.0. */
   group: Type.Optional(Type.String()),
   /** The login sessions into which PAM has moved its processes. */
   sessions: Type.Optional(Type.Array(Type.Object({ group: Type.String(), inode: Type.Number() }))),
-  /** Absent with a group, where the system allows none, and in records of feature level 1. */
+  /**
+   * A number that the descendants inherit as a resource limit (os/processes/marks.ts). Absent if there is a control
+   * group, where the system allows no mark, and in records of feature level 1.
+   */
   mark: Type.Optional(Type.Integer()),
   /** A stop has already signalled the daemon. */
   isStopping: Type.Optional(Type.Boolean()),

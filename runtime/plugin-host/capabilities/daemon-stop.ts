@@ -1,4 +1,5 @@
-// Signals and stops a daemon. A stop ends only when all of its processes are gone.
+// Signals and stops a daemon. A stop ends only when all of its processes are gone. The "leader" is the process that the
+// host has started, and daemon-processes.ts finds the others.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/errors.ts";
@@ -49,7 +50,8 @@ function signalFirst(
 
   const isInGroup = (pid: number) => to !== "leader" && processFacts(pid)?.group === leader.pid;
   const first = [leader.pid, ...all.map(({ pid }) => pid).filter(isInGroup)];
-  // The program may have left its process group.
+  // One signal to the whole group is preferred. The processes are signalled singly if the group has `su` or `runuser`,
+  // or if that signal fails because the program has left its group.
   if (to !== "leader" && !first.some(isUserSwitch) && trySignal(-leader.pid, signal)) return isInGroup;
 
   const targets = new Set(first.flatMap(behindSwitch));
@@ -68,12 +70,13 @@ export async function stopDaemon(
   abort: AbortSignal,
   call: StopCall | undefined,
 ): Promise<void> {
-  // The search for leftover processes needs this thread. It is started before the signal, while clients are still
-  // served.
+  // The search for leftover processes reads their memory in a worker thread. That thread is started before the signal,
+  // while clients are still served.
   if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
 
   const signal = readSignal(options.signal ?? "SIGTERM");
-  // Files that are open before the signal do not indicate a save. After an interrupted stop, any open file may.
+  // The default grace period is renewed while the daemon saves data (grace-period.ts). Files that are open before the
+  // signal are no sign of that, so they are noted now. After an interrupted stop, any open file may be one.
   const unsignalled = lives(leader) && !processes.isStopping ? [leader.pid] : [];
   const isGraceOver = await beginGracePeriod(options.graceMs, unsignalled, call);
 

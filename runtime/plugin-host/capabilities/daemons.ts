@@ -3,6 +3,9 @@
 // A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded
 // identity, verified against the live process. daemon-processes.ts finds its descendants. Its control group, token and
 // mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
+//
+// A token (a random name) and a mark (a number in a resource limit) are inherited by the daemon's descendants. See
+// os/processes/README.md. The spawner is the helper process through which the node starts programs.
 
 import { randomUUID } from "node:crypto";
 import { isMainThread } from "node:worker_threads";

@@ -22,8 +22,8 @@ export interface StopCall {
 export type GracePeriod = (pids: readonly number[]) => Promise<boolean>;
 
 /**
- * Begins the grace period. Call it before the signal. A call without a deadline gets no renewals, which nothing would
- * end.
+ * Begins the grace period. Call it before the signal: the files that `pids` have open now are no sign of a save. A call
+ * without a deadline gets no renewals, which nothing would end.
  */
 export async function beginGracePeriod(
   graceMs: number | undefined,

@@ -9,7 +9,10 @@ import { guardedIo, type HostIo } from "./io.ts";
 
 export type InProcessContext = HostContext & HostIo;
 
-/** The error of a capability as a plugin gets it: the host's refusals are AgentErrors too. */
+/**
+ * The error of a capability as a plugin gets it: the host's refusals are AgentErrors too. `plugin-excess` is a rate or
+ * concurrency limit (limits.ts); any other refusal counts as a denied permission.
+ */
 export function forPlugin(error: unknown): unknown {
   if (!(error instanceof PluginError)) return error;
   return error.code === "plugin-excess"

@@ -1,5 +1,8 @@
 // The directory in which the host keeps the output of resources: names its files, remembers those that operators have
 // chosen, and deletes those that have expired.
+//
+// The output of an instance goes to a "managed" file in this directory, or to a "named" file if the operator has set
+// `logFile`. `ownFacts` is a synchronous stat, which is undefined for a missing file (os/files/resource-files.ts).
 
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
@@ -70,6 +73,7 @@ export async function numberedInstances(directory: string, resource: string): Pr
 }
 
 async function createDirectory(directory: string): Promise<void> {
+  // `true`: with its parents.
   if (ownFacts(directory) === undefined) await fileCall("mkdir", directory, 0o700, true);
 }
 

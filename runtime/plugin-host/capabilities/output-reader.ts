@@ -1,5 +1,9 @@
 // Reads the log files of daemons: the end for the report of a failure, and pages of lines for `systole resource logs`.
 // Every read is bounded in size and time.
+//
+// The file has the service's output, mixed with the lines that its agent has logged. A position counts all bytes that
+// were ever written, so it stays valid when the file is truncated (daemon-output.ts). `first` and `end` are the
+// positions that the file still has.
 
 import { withoutColours } from "../../../sdk/quoted-output.ts";
 import { plainText } from "../../model/one-line.ts";
@@ -82,6 +86,7 @@ async function tailPosition({ first, end, read }: OpenLog, count: number): Promi
 
   let offset = bytes.length;
   for (let found = 0; found < count && offset > 0; found += 1) {
+    // `offset - 1` is the line break that ends the previous line, so the search begins before it.
     const before = offset < 2 ? -1 : bytes.lastIndexOf(NEWLINE, offset - 2);
     if (before < 0 && from > first && found > 0) break;
     offset = before + 1;
@@ -89,6 +94,7 @@ async function tailPosition({ first, end, read }: OpenLog, count: number): Promi
   return from + offset;
 }
 
+/** Where a reader continues. A reader that has fallen behind by more than the window skips to the last lines. */
 async function resume(log: OpenLog, { file, position }: OutputCursor): Promise<{ from: number; skippedBytes: number }> {
   // A file that was replaced or emptied is read from its beginning.
   const wanted = file === log.facts.identity && position <= log.end ? position : log.first;
@@ -96,7 +102,10 @@ async function resume(log: OpenLog, { file, position }: OutputCursor): Promise<{
   return { from, skippedBytes: from - wanted };
 }
 
-/** The length of the lines that make up the page. */
+/**
+ * The length of the lines that make up the page. An unfinished last line is left for the next page, unless it alone
+ * fills the page, or it ends the file and `takesPartialLine` is set.
+ */
 function pageLength(bytes: Buffer, takesPartialLine: boolean): number {
   let length = 0;
   for (let count = 0; count < PAGE_LINES; count += 1) {
@@ -154,7 +163,8 @@ export async function readPage(
 ): Promise<OutputPage | undefined> {
   const { path, named, file } = logFile;
   const unreadable = (why: string): OutputPage => ({ problem: plainText(`Its log file ${path} ${why}.`) });
-  // Without its identity, nothing proves that the name still refers to the file that the daemon was given.
+  // For a file that the operator has named, `file` is its device and inode. Without those, nothing proves that the name
+  // still refers to the file that the daemon was given.
   if (named && file === undefined) return unreadable("was opened by an earlier release. Read it on that node");
 
   const page = await readWithin(PAGE_TIMEOUT_MS, logFile, (log) => rawPage(log, request)).catch((error: unknown) =>

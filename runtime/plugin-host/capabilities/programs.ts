@@ -37,6 +37,7 @@ export interface ProgramDeps {
 export async function checkProgramOptions({ params, grants }: ProgramDeps, options: ProgramOptions): Promise<void> {
   for (const request of programRequests(options)) grants.check(request);
   const { directory = "/" } = options;
+  // A working directory needs a read permission, unless it is / or the operator has named it in a parameter.
   if (!isFreeDirectory(directory, params)) await checkPath(grants, "read", directory);
 }
 
@@ -165,7 +166,8 @@ export function grantedPrograms(
   const { grants } = parts;
   return {
     async spawn(program, args = [], options = {}) {
-      // The other programs of the pipeline are audited when they start.
+      // Refuses the whole pipeline if one of its other programs is not allowed. `check` also writes the audit log, so
+      // it is skipped for those that are allowed: they are logged when they start.
       for (const other of pipelineRequests(options.pipeline)) if (!grants.allows(other)) grants.check(other);
       grants.check({ kind: "run", program, args });
       return await start(parts, scope, program, args, options);

@@ -1,5 +1,6 @@
-// Restricts a `ctx` for the checks of an agent, by refusing every change that the host itself would make. Programs and
-// network requests stay allowed: the agent must see to it that they change nothing.
+// Restricts a `ctx` for the checks of an agent, which are its read-only functions such as `preflight`. Every change
+// that the host itself would make is refused. Programs and network requests stay allowed: the agent must see to it that
+// they change nothing.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { FileWriter } from "../../../sdk/mod.ts";

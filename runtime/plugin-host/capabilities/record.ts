@@ -37,7 +37,10 @@ export function grantedRecord(
   };
 }
 
-/** A copy-on-write view of the shared records, whose changes nobody else sees. */
+/**
+ * A copy-on-write view of the shared records, whose changes nobody else sees. It serves the test of a new plugin
+ * version (trust/comparison.ts).
+ */
 export function privateRecords({ cluster }: RecordStore): RecordStore {
   const written = new Map<string, string>();
   const record = (resource: string) => written.get(resource) ?? cluster?.record?.(resource);

@@ -98,7 +98,7 @@ const MAX_PENDING_CLOSES = 256;
  * Keeps the file open while it is removed or replaced, and closes it in the background: the file system frees blocks at
  * the last close, which may wait for the disk.
  */
-function discard(file: string, unlink: () => void): void {
+function unlinkWithoutWaiting(file: string, unlink: () => void): void {
   // Without a free descriptor, `unlink` may block this thread.
   const descriptor = pendingCloses < MAX_PENDING_CLOSES ? tryOrUndefined(() => openSync(file, "r")) : undefined;
   try {
@@ -124,18 +124,18 @@ function serialize(values: Iterable<readonly [string, string]>): string {
  */
 export function ownedState(state: InstanceState, plugin: string): InstanceState {
   const isForeign = (): boolean => (state.get(OWNER_KEY) ?? plugin) !== plugin;
-  const take = (): void => {
+  const takeOwnership = (): void => {
     if (isForeign()) state.forgetPlugin?.();
     if (state.get(OWNER_KEY) !== plugin) state.set(OWNER_KEY, plugin);
   };
   return {
     get: (key) => (isForeign() ? undefined : state.get(key)),
     set(key, value, more) {
-      take();
+      takeOwnership();
       state.set(key, value, more);
     },
     setLazily(key, value) {
-      take();
+      takeOwnership();
       (state.setLazily ?? state.set).call(state, key, value);
     },
     remove(...keys) {
@@ -240,7 +240,7 @@ class StoredState implements InstanceState {
     try {
       if (this.#values.size > 0) this.#write(this.#values);
       else {
-        discard(this.#file, () => rmSync(this.#file, { force: true }));
+        unlinkWithoutWaiting(this.#file, () => rmSync(this.#file, { force: true }));
         this.#occupied.delete(this);
         this.#options.onSaved?.(this.#instance, this.#values);
       }
@@ -261,7 +261,7 @@ class StoredState implements InstanceState {
   #write(changed: Map<string, string>): void {
     const text = serialize(changed);
     const hasPluginValues = pluginValues(changed).length > 0;
-    // A power cut can tear an overwrite, so it is for the host's keys only.
+    // A power cut can tear an overwrite, so it is used only if the file has no values of the plugin, before or after.
     const mayOverwrite = !hasPluginValues && this.#values.size > 0 && !this.#values.has(OWNER_KEY);
     if (!mayOverwrite || !overwrite(this.#file, text)) this.#replace(text);
 
@@ -275,7 +275,7 @@ class StoredState implements InstanceState {
   #replace(text: string): void {
     try {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-      discard(this.#file, () => writeFileAtomic(this.#file, text, { mode: 0o600 }));
+      unlinkWithoutWaiting(this.#file, () => writeFileAtomic(this.#file, text, { mode: 0o600 }));
     } catch (error) {
       throw new AgentError(
         "generic",

@@ -1,5 +1,5 @@
-// Supported plugin API versions: the current and the previous one, so that plugins and cluster can be upgraded
-// separately. All checks use this list.
+// Supported plugin API versions: the current one and, once there is one, the previous one, so that plugins and cluster
+// can be upgraded separately. All checks use this list.
 
 import { API_VERSION } from "../../../sdk/plugin.ts";
 import { oneLine } from "../../model/one-line.ts";

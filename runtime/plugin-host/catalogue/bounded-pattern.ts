@@ -107,8 +107,8 @@ class Matcher {
   }
 
   /**
-   * Matches a quantifier. Only new positions go into the next round: reaching one sooner allows all that more rounds
-   * do.
+   * Matches a quantifier. Beyond the minimum, only positions that were not reached before go into the next round: a
+   * position that was reached in fewer rounds already leads to all that it would lead to now.
    */
   #repeat({ element, min, max }: AST.Quantifier, from: readonly Position[], step: 1 | -1): readonly Position[] {
     let places = from;

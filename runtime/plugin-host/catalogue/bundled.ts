@@ -1,5 +1,5 @@
-// Finds the bundled plugins and reads their manifests without a node. They are part of this program, so they need no
-// sandbox.
+// Finds the bundled plugins, which are those of the release, and reads their manifests without a node. They are part of
+// this program, so they need no sandbox.
 
 import { existsSync, readdirSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";

@@ -1,5 +1,5 @@
 // Checks the devices of a configuration that are `fence_*` agents: whether the agent can prove a fence, its parameters,
-// and its plug.
+// and its plug, which is the device's name for the node to fence.
 
 import type { AgentParameter } from "../../formats/agent-metadata.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -53,6 +53,7 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
 
     const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
     const argument = plugArgument(settings, declared);
+    // A plug that the configuration fixes is used for every target, so such a device must not serve several nodes.
     const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
     if (argument !== undefined && several !== undefined)
       problems.add("warning", "shared-plug", found.place, formatSharedPlug(argument.name, several));

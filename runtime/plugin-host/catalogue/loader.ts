@@ -1,7 +1,9 @@
-// Finds plugins, evaluates each on first use, and caches the result or the error.
+// Finds plugins, evaluates each on first use, and caches the result or the error. To evaluate a plugin is to get its
+// manifest: its definition as data.
 //
-// Bundled plugins are named by their files, and load lazily. Configured ones must be evaluated to learn their names.
-// Evaluation runs the module, so it happens in the sandbox. Only transports are then imported into this process.
+// Bundled plugins are part of the release. They are named by their files, and load lazily. Configured ones are listed
+// in the node's configuration file, and must be evaluated to learn their names. Evaluation runs the module, so it
+// happens in the sandbox. Only transports are then imported into this process.
 
 import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -116,10 +118,11 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
   const found = { origin: "bundled", file, kind, name } as const;
 
   try {
-    const imported = kind === "transport" || !FROM_SOURCE;
+    const needsNoBundling = kind === "transport" || !FROM_SOURCE;
     const entry = { entry: file, base: dirname(file), isTrusted: false };
-    const module = imported ? file : (await bundleLazily(entry, options.bundleFolder)).module;
+    const module = needsNoBundling ? file : (await bundleLazily(entry, options.bundleFolder)).module;
     const bytes = await readFile(module);
+    // The release's own file needs no check of its imports (package/closed.ts).
     if (module === file) markClosed(bytes);
     const source = { shown, module, text: bytes.toString("utf8") };
 
@@ -172,8 +175,9 @@ async function loadConfigured(configured: ConfiguredEntry, options: LoaderOption
     const bundled = await bundleLazily(configured, options.bundleFolder);
     const { manifest, trust } = await options.evaluate(bundled);
     const { kind, name } = manifest;
-    const isInside = trustOf(kind, trust) === "in-process, trusted";
-    const source = isInside ? await bundleLazily(configured, options.bundleFolder, true) : bundled;
+    // A transport runs inside the node, so it is bundled again, with the real globals of Node.js.
+    const runsInProcess = trustOf(kind, trust) === "in-process, trusted";
+    const source = runsInProcess ? await bundleLazily(configured, options.bundleFolder, true) : bundled;
     return { origin: "configured", file: entry, kind, name, trust: trustOf(kind, trust), source, manifest };
   } catch (error) {
     return {

@@ -1,4 +1,7 @@
 // Validates a plugin's untrusted self-description, and turns it into a typed manifest.
+//
+// The description is a `Summary` (sandbox/wire.ts): the plugin's definition as plain data, with the paths of its
+// functions.
 
 import { type TObject, Object as TypeObject } from "typebox";
 import { type AgentTraits, readAgentTraits, readTraits, type Traits } from "../../../sdk/agent-traits.ts";

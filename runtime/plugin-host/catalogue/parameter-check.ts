@@ -8,6 +8,7 @@ import type { Found, Survey } from "../../model/validate/structure.ts";
 
 /** State of one configuration check. */
 export interface CheckState {
+  /** The index of the configuration's elements (model/validate/structure.ts). */
   readonly survey: Survey;
   readonly problems: Diagnostics;
   /**
@@ -19,6 +20,7 @@ export interface CheckState {
 
 /** The declared parameters of an agent or device. */
 export interface DeclaredParameters {
+  /** The agent's name in messages. */
   readonly reference: string;
   readonly severity: Diagnostic["severity"];
   readonly names: readonly string[];
@@ -26,7 +28,9 @@ export interface DeclaredParameters {
   readonly canonical?: (name: string) => string;
   /** Whether the parameter is meant for the cluster, and so is not checked against the agent. */
   readonly isOther: (name: string) => boolean;
+  /** A clause about an invalid value. Undefined for a valid one. */
   readonly complaint: (name: string, value: string) => string | undefined;
+  /** The required parameters that are not among the given ones. */
   readonly missing: (given: ReadonlySet<string>) => readonly string[];
 }
 

@@ -30,7 +30,8 @@ const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "list" 
   uniqueItems: "boolean",
   additionalProperties: "boolean",
 };
-const FORM = new Set(["type", "enum", "const", "anyOf", "items", "properties", "required"]);
+/** The structural keywords. */
+const STRUCTURAL_KEYWORDS = new Set(["type", "enum", "const", "anyOf", "items", "properties", "required"]);
 
 type Plain = Readonly<Record<string, unknown>>;
 
@@ -46,7 +47,7 @@ function checkPattern(pattern: string, where: string): void {
 function optionsOf(schema: Plain, where: string): Record<string, unknown> {
   const options: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(schema)) {
-    if (FORM.has(name)) continue;
+    if (STRUCTURAL_KEYWORDS.has(name)) continue;
     const wanted = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
     if (wanted === undefined) throw new Error(`${where} has ${name}, which the SDK does not support`);
     const type = Array.isArray(value) && value.every((one) => typeof one === "string") ? "list" : typeof value;

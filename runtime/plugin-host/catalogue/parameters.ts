@@ -78,6 +78,7 @@ function quoteArgument(word: string): string {
 /** Parses a string by its schema. Returns it unchanged on failure, for the validation to report. */
 function readValue(schema: TSchema, written: string): unknown {
   const reading = member(schema, "systole");
+  // The keyword `systole` is set by the SDK's own types of parameters. "words" is a list of command arguments.
   if (reading === "duration") return readDuration(written) ?? written;
   if (reading === "words") return splitArguments(written) ?? written;
   if (reading === "signal") return stopSignal(written) ?? written;

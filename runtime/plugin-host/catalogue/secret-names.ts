@@ -16,7 +16,8 @@ export interface AgentSources {
   readonly installed: AgentLookup;
 }
 
-const USERS: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
+/** The elements that name an agent or a plugin. */
+const WITH_AGENT: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
 
 /** Names of all secret parameters that the agents, devices and alerts of this configuration have. */
 export async function secretNames(configuration: Element, sources: AgentSources): Promise<ReadonlySet<string>> {
@@ -25,10 +26,11 @@ export async function secretNames(configuration: Element, sources: AgentSources)
   const pace = pacer(Number.POSITIVE_INFINITY);
   let hidesAll = false;
 
-  const load = async (each: Element): Promise<void> => {
+  const visit = async (each: Element): Promise<void> => {
     await pace();
-    if (!USERS.has(each.name)) {
-      for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await load(child);
+    if (!WITH_AGENT.has(each.name)) {
+      for (const child of each.children)
+        if (child.children.length > 0 || WITH_AGENT.has(child.name)) await visit(child);
       return;
     }
 
@@ -40,7 +42,7 @@ export async function secretNames(configuration: Element, sources: AgentSources)
     for (const name of declared ?? parameterNames(each)) names.add(name);
   };
 
-  await load(configuration);
+  await visit(configuration);
   // An unavailable agent may take its parameters from a shared set, so no name in the configuration is safe to show.
   if (hidesAll) for (const name of parameterNames(configuration)) names.add(name);
   return names;

@@ -17,7 +17,7 @@ const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const MAX_SECRET_BYTES = 65_536;
 /**
  * After this time, a secret on a share that hangs counts as missing. It is far less than the usual timeout of a stop,
- * which must still happen.
+ * which must still happen. A path is "foreign" if it is outside the file systems that the node itself depends on.
  */
 const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
@@ -33,8 +33,9 @@ export type SecretLookup =
 export type ReadSecret = (name: string, owner: string) => Promise<SecretLookup>;
 
 export interface ResolvedParameters<Value> {
+  /** The parameters, with each reference replaced by its secret. */
   readonly given: Readonly<Record<string, Value | string>>;
-  /** The referenced values, and passwords that are marked inside any value. */
+  /** What to redact: the referenced values, and the passwords that are embedded in any value, as in a URL. */
   readonly secrets: readonly string[];
 }
 
@@ -89,14 +90,15 @@ export function withSecrets<Value>(
   });
 
   const referenced = [...secrets.values()].flatMap((secret) => secret || []);
-  const marked = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
-  return { given: Object.fromEntries(values), secrets: [...referenced, ...marked.filter(isDistinctive)] };
+  const embedded = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
+  return { given: Object.fromEntries(values), secrets: [...referenced, ...embedded.filter(isDistinctive)] };
 }
 
 export function formatMissing(name: string, problem: string): string {
   return `the secret of parameter ${name} cannot be used here: ${problem}`;
 }
 
+/** The path of the file that a value refers to. Undefined for any other value. */
 export function referencedFile(value: string): string | undefined {
   const [, kind, where = ""] = REFERENCE.exec(value) ?? [];
   return kind !== "env" && isAbsolute(where) ? where : undefined;

@@ -39,6 +39,7 @@ import { needsPacemaker, replacementOf } from "./replacements.ts";
 /** Resolves to a plugin's manifest, or to the reason why there is none. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
 
+/** A lookup that finds these manifests in place of the current plugins of their names, as for a planned update. */
 export function preferring(candidates: readonly Manifest[], lookup: Lookup): Lookup {
   return async (wanted) =>
     candidates.find(({ kind, name }) => kind === wanted.kind && name === wanted.name) ?? lookup(wanted);
@@ -49,7 +50,8 @@ export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
 
 /** Operations that every agent accepts, including those that Pacemaker configurations name. */
 const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
-const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
+/** The operations of promotion and migration. */
+const OPTIONAL_OPERATIONS = ["promote", "demote", "migrate_to", "migrate_from"];
 
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */
 export async function checkUse(
@@ -89,6 +91,14 @@ export async function checkUse(
   return problems.list();
 }
 
+/**
+ * Checks one resource, as far as its kind of agent allows:
+ *
+ * - A plugin has an exact schema, so an invalid parameter or operation is an error.
+ * - An installed OCF agent has only metadata, so its problems are warnings (`checkInstalled`).
+ * - Of a system service, only the name is checked. Fence agents are checked in `checkFenceAgents`.
+ * - An agent that is missing or unsupported here gives a warning.
+ */
 async function checkPrimitive(
   found: Found,
   cib: Element,
@@ -103,31 +113,31 @@ async function checkPrimitive(
   const { element, place } = found;
   const resource = readResource(configurationAt(cib, momentNow()), element);
   const template = survey.byId.get(element.attributes["template"] ?? "")?.element;
-  const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
+  const withTemplate: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
   const agent = agentOf(resource);
   const owners = ownersOf(found, template, survey);
 
   if (agent === REMOTE_AGENT) return checkInstalled(found, owners, { agent, metadata: REMOTE_METADATA }, checking);
-  const obstacle = needsPacemaker(whole.attributes, transport);
+  const obstacle = needsPacemaker(withTemplate.attributes, transport);
   if (obstacle !== undefined) {
     problems.add("warning", "agent-unsupported", place, obstacle);
     return;
   }
 
-  const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
+  const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(withTemplate) !== undefined);
   if (kind === undefined) {
     // The nodes implement it themselves.
-    if (whole.attributes["type"] === WATCHDOG) {
+    if (withTemplate.attributes["type"] === WATCHDOG) {
       checkWatchdog(found, cib, problems);
       return;
     }
     // See checkFenceAgents.
-    if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
+    if (withTemplate.attributes["class"] === "stonith" && isFenceAgent(withTemplate.attributes["type"] ?? "")) return;
 
-    const { class: agentClass, provider, type = "" } = whole.attributes;
+    const { class: agentClass, provider, type = "" } = withTemplate.attributes;
     // Only each node knows which services it has.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
-      const nameProblem = serviceNameProblem(whole.attributes);
+      const nameProblem = serviceNameProblem(withTemplate.attributes);
       if (nameProblem !== undefined) problems.add("error", "service-name", place, nameProblem);
       return;
     }
@@ -138,14 +148,15 @@ async function checkPrimitive(
       return;
     }
 
-    const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
-    const ours = isOurs ? await lookup({ kind: "fence-device", name: type }) : "";
+    // The type may be that of a fence device plugin, without its prefix.
+    const mayBePlugin = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
+    const ours = mayBePlugin ? await lookup({ kind: "fence-device", name: type }) : "";
     const next = typeof ours === "string" ? undefined : `Write type="systole:${ours.name}".`;
     problems.add("warning", "agent-unsupported", place, foreignText(agent, next));
     return;
   }
 
-  const name = KINDS[kind].usedBy(whole) ?? "";
+  const name = KINDS[kind].usedBy(withTemplate) ?? "";
   const manifest = await lookup({ kind, name });
   if (typeof manifest === "string") {
     problems.add("warning", "plugin-missing", place, manifest);
@@ -314,7 +325,7 @@ async function checkOperations(
   { problems, pace }: CheckState,
   own?: readonly string[],
 ): Promise<void> {
-  const known = [...new Set([...OPERATIONS, ...OF_GROUPS, ...(own ?? [])])];
+  const known = [...new Set([...OPERATIONS, ...OPTIONAL_OPERATIONS, ...(own ?? [])])];
   for (const section of childrenNamed(element, "operations")) {
     for (const operation of childrenNamed(section, "op")) {
       await pace();

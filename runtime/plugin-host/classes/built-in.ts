@@ -11,6 +11,7 @@ import type { AgentClass } from "./script-agents.ts";
 import { SYSTEM_PATHS } from "./service-common.ts";
 import { systemServices } from "./system-services.ts";
 
+/** Wraps the class so that `ocfParameters` translates the parameters of each call, for the containers of bundles. */
 function translating(scripts: AgentClass, { ocfParameters }: PluginHostOptions): AgentClass {
   if (ocfParameters === undefined) return scripts;
   return {

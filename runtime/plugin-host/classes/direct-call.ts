@@ -29,6 +29,9 @@ export interface DirectResult extends ScriptResult {
   readonly stderr: string;
 }
 
+/**
+ * Runs the call. `written` has its references to secrets unresolved. A timeout or an AgentError becomes an exit code.
+ */
 export async function callDirectly(written: AgentCall, options: DirectOptions): Promise<DirectResult> {
   const shared = agentEnvironment("resource", options);
   const ocf = ocfScripts(new OcfAgents(options.directories, shared), shared);

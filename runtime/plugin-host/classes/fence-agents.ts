@@ -4,6 +4,8 @@
 // Storage fencing agents can report a false "off" when the storage has lost its registrations: all nodes then read as
 // cut off, yet all can write. So their "off" counts only if this node reads as "on".
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
+//
+// A plug is a device's name for a node. Unfencing is the "on" that gives a node access to the storage.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { RunResult } from "../../../sdk/mod.ts";
@@ -81,10 +83,11 @@ export class FenceAgents {
 
     const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
-    // Unfencing shows in a successful "on". After a restart of the node, it shows in a reading that its key is still
-    // there.
+    // Notes that this device has unfenced this node. That shows in a successful "on". After a restart of the node, it
+    // shows in a reading that the node's key is still registered.
     const showsKey = verb === "power" ? target === this.#ownPlug(device) : call.want === "on";
     if (showsKey && result.code === 0) this.#unfenced.add(device.id);
+    // A check passes also if it reads "off", because the device has answered.
     if (verb !== "power")
       return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
 
@@ -94,8 +97,9 @@ export class FenceAgents {
       return { outcome: "power", power: "off", timing: OUTLET_TIMING };
     if (!fencesStorage) return { outcome: "power", power: "off" };
 
-    const own = this.#ownPlug(device);
-    if (own === target || (own !== undefined && (await runForPlug(own)).code === 0))
+    // The storage says "off". That is believed for this node itself, and for another only if this node reads as "on".
+    const ownPlug = this.#ownPlug(device);
+    if (ownPlug === target || (ownPlug !== undefined && (await runForPlug(ownPlug)).code === 0))
       return { outcome: "power", power: "off" };
     const reason = `${device.id} reports ${target} as fenced from its storage, but does not report the calling node ${this.#nodeName} as unfenced. The fence is not confirmed: the storage may have lost its registrations.`;
     return { outcome: "error", reason };

@@ -100,7 +100,9 @@ async function readMetadata(
   throw new AgentError("unimplemented", `${path} prints no metadata, so it is not a fence agent. Choose another type.`);
 }
 
-/** Whether the agent fences storage rather than power. */
+/**
+ * Whether the agent fences storage rather than power. Such an agent is recognised by its lack of the action "reboot".
+ */
 export function cutsOff({ metadata }: FenceAgent): boolean {
   return !metadata.actions.some(({ name }) => name === "reboot");
 }

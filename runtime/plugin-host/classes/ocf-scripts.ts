@@ -82,7 +82,9 @@ function actionFor({ verb, meta, resource }: AgentCall, metadata: AgentMetadata 
 }
 
 /**
- * Maps the exit code of `validate-all`. "Not configured" gives no cause, because agents also use it for a missing file.
+ * Maps the exit code of `validate-all`. A `cause` says what the node lacks, so that the cluster can tell whether
+ * another resource would supply it. "Not configured" gives none, because agents also use it for a missing file.
+ * `needsStart`: nothing is doubtful, but only a start can tell more.
  */
 function validationResult(code: number, reason: string): PreflightResult {
   if (code === 0) return "ready";

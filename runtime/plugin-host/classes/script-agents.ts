@@ -109,8 +109,9 @@ export class ScriptAgents implements ScriptRunner {
     const call = { ...invocation.call, parameters };
     const { resource, verb } = call;
     const plugin = agentName(resource);
-    const kind = this.#classes.get(resource.class);
-    assert(kind !== undefined, `a call of ${plugin}, which no class serves`);
+    const agentClass = this.#classes.get(resource.class);
+    assert(agentClass !== undefined, `a call of ${plugin}, which no class serves`);
+    // A script has no way to object to a planned change.
     if (verb === "veto") return { outcome: "done" };
     if (verb === "action") throw new AgentError("unimplemented", `${plugin} has no operator actions.`);
 
@@ -119,9 +120,10 @@ export class ScriptAgents implements ScriptRunner {
     const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
     const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
     const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
-    const command = await kind.command(call, run, warn, invocation.configured);
+    const command = await agentClass.command(call, run, warn, invocation.configured);
 
     signal.throwIfAborted();
+    // Writes the start record, if this call needs one. A script has no permissions to record.
     invocation.begin({ permissions: {} });
     if ("perform" in command) {
       const { code, reason } = await command.perform(signal);
@@ -157,8 +159,8 @@ export class ScriptAgents implements ScriptRunner {
     // No plugin is called for a release. A plugin that runs a unit has the same drop-in as the class `systemd`, which
     // removes it.
     const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
-    const kind = this.#classes.get(unit === undefined ? resource.class : "systemd");
-    await kind?.release?.(unit ?? resource.type, this.#runner(signal), signal);
+    const agentClass = this.#classes.get(unit === undefined ? resource.class : "systemd");
+    await agentClass?.release?.(unit ?? resource.type, this.#runner(signal), signal);
   }
 
   async strayCheck(resource: AgentCall["resource"], signal: AbortSignal): Promise<string | undefined> {
@@ -170,8 +172,8 @@ export class ScriptAgents implements ScriptRunner {
     { given: parameters, secrets }: ResolvedParameters<string>,
     signal: AbortSignal,
   ): Promise<PreflightResult> {
-    const kind = this.#classes.get(call.resource.class);
-    assert(kind !== undefined, `a preflight of ${agentName(call.resource)}, which no class serves`);
+    const agentClass = this.#classes.get(call.resource.class);
+    assert(agentClass !== undefined, `a preflight of ${agentName(call.resource)}, which no class serves`);
 
     const context = {
       signal,
@@ -179,7 +181,7 @@ export class ScriptAgents implements ScriptRunner {
       isAgent: true,
       forResource: call.resource.id,
     };
-    return await kind.preflight(
+    return await agentClass.preflight(
       { ...call, parameters },
       {
         run: (path, args, env = {}) => runCommand(path, args, { env, allowFailure: true }, context),

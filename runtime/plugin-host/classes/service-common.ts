@@ -17,6 +17,7 @@ export function verbFor<Action extends string>(
   return action;
 }
 
+/** The last line of the error output or, if there is none, of the standard output. */
 export function lastLine({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n");
   return lines.at(-1)?.trim() ?? "";

@@ -26,13 +26,13 @@ export function systemServices(
 ): Record<"lsb" | "systemd" | "service", AgentClass> {
   const lsb = initScripts(paths, environment);
   const systemd = lazySystemdUnits(paths);
-  const present = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
+  const classOfMachine = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
-    command: (call, run, warn) => present().command(call, run, warn),
-    preflight: (call, check) => present().preflight(call, check),
-    release: async (...args) => present().release?.(...args),
-    strayCheck: async (...args) => present().strayCheck?.(...args),
-    watchesOf: (type) => present().watchesOf?.(type) ?? [],
+    command: (call, run, warn) => classOfMachine().command(call, run, warn),
+    preflight: (call, check) => classOfMachine().preflight(call, check),
+    release: async (...args) => classOfMachine().release?.(...args),
+    strayCheck: async (...args) => classOfMachine().strayCheck?.(...args),
+    watchesOf: (type) => classOfMachine().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };
 }

@@ -1,5 +1,6 @@
-// Merges the daemon's membership and ring events. When a node joins or leaves, the members change before the ring does,
-// and would otherwise be attributed to the old ring.
+// Merges the Corosync daemon's events for the members of a process group with those for the ring, which is the id of
+// the current membership of nodes. When a node joins or leaves, the members change before the ring does, and would
+// otherwise be attributed to the old ring.
 
 import type { CorosyncEvent, CorosyncProcess } from "../../../sdk/mod.ts";
 import { REASON } from "./libraries.ts";

@@ -1,5 +1,5 @@
-// Bundles a drop-in by running `systole plugin bundle`. That never blocks the node, and gives the same bytes as
-// `plugin add` and `plugin sign`.
+// Bundles a drop-in (a plugin in the node's drop-in directory) by running `systole plugin bundle`. That never blocks
+// the node, and gives the same bytes as `plugin add` and `plugin sign`.
 
 import { createHash } from "node:crypto";
 import { copyFile, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
@@ -40,9 +40,9 @@ export class DropInRefusal extends Error {
   /** A retry may succeed, even without a change that a scan would see. */
   readonly isTransient: boolean;
 
-  constructor(message: string, passing = false) {
+  constructor(message: string, isTransient = false) {
     super(message);
-    this.isTransient = passing;
+    this.isTransient = isTransient;
   }
 }
 
@@ -65,7 +65,7 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
     if ("error" in response) throw new DropInRefusal(response.error.message.replaceAll(input, path));
 
     const bytes = await readFile(output);
-    // The bundler has just checked these bytes, and no other user can write here.
+    // The bundler has just checked the imports of these bytes (package/closed.ts), and no other user can write here.
     markClosed(bytes);
     const source = `${basename(path)} (drop-in ${digest})`;
     const signatures = [...new Set([...beside, ...(response.signatures ?? [])])].slice(0, MAX_SIGNATURES);
@@ -86,6 +86,7 @@ async function digestOfFiles(top: string, signal: AbortSignal): Promise<string> 
     signal.throwIfAborted();
     const facts = await stat(path);
     const problem = ownershipProblem(path, facts);
+    // For an inner file the refusal is transient, because a scan may not see its correction, as in node_modules.
     if (problem !== undefined) throw new DropInRefusal(`Other users can modify it: ${problem}.`, path !== top);
     if (facts.isDirectory()) {
       const inner = await readdir(path, { withFileTypes: true });

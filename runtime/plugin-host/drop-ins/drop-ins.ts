@@ -3,6 +3,9 @@
 // removing a file affects nothing that runs.
 //
 // The directory is polled: inotify misses the targets of links and network file systems, and its limits may be used up.
+//
+// The cluster's approved plugins are in the plugin lock, a list in the CIB. A "stamp" is a text that changes whenever
+// the files of a drop-in do (scan.ts).
 
 import { isLockable, type LockedPlugin, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import type { DropIn } from "../../model/status/schema.ts";
@@ -175,13 +178,13 @@ export class DropIns {
   }
 
   #announce(): void {
-    const open = this.open();
-    for (const { state, text } of open) {
+    const needingAttention = this.open();
+    for (const { state, text } of needingAttention) {
       if (this.#announced.has(text)) continue;
       const severity = state === "refused" ? "warning" : "info";
       this.#options.onEvent({ kind: "plugin", code: EVENT_OF_STATE[state], text, severity });
     }
-    this.#announced = new Set(open.map(({ text }) => text));
+    this.#announced = new Set(needingAttention.map(({ text }) => text));
   }
 
   async #evaluate({ path, problem }: DropInEntry): Promise<Outcome> {
@@ -196,8 +199,8 @@ export class DropIns {
       const { kind, name, summary } = manifest;
       const evaluated = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
 
-      const taken = await this.#options.local.objection(manifest);
-      if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
+      const nameConflict = await this.#options.local.objection(manifest);
+      if (nameConflict !== undefined) return { problem: `${nameConflict} Give this one another name.` };
       const objection = unknownTimeoutProblem(manifest) ?? this.#objection(path, evaluated);
       return objection === undefined ? evaluated : { problem: objection };
     } catch (error) {
@@ -223,6 +226,7 @@ export class DropIns {
   }
 }
 
+/** Whether a file must be evaluated: it is new, or it has failed for a transient reason and a retry is due. */
 function isDue(outcome: Outcome | undefined, when: "now" | "settled"): boolean {
   if (outcome === undefined) return true;
   if (!("problem" in outcome) || outcome.retryAtMs === undefined) return false;

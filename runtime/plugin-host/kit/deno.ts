@@ -1,7 +1,8 @@
-// Does for `deno test` what hooks.ts does for Node.js. The export condition "deno" loads it with the kits.
+// Gives a test under `deno test` the bundle of each plugin that it imports, as hooks.ts does for Node.js. The export
+// condition "deno" loads this file with the SDK's test kits.
 //
-// Deno links a test's imports before any hook can be registered. So each plugin that the test imports gets the
-// definition of its bundle here, before the test's own code runs.
+// Deno links a test's imports before any hook can be registered. So the default export of each imported plugin is
+// overwritten here with that of its bundle, before the test's own code runs.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

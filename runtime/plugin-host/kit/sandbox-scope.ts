@@ -2,6 +2,9 @@
 //
 // The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Each global that the
 // sandbox lacks is looked up in a scope where it is missing (scope/mod.ts).
+//
+// What the sandbox's Deno has and the test's Node.js lacks comes from the "mirror": a Deno process that computes it for
+// the test (mirror/main.ts).
 
 import crypto from "node:crypto";
 import { pathToFileURL } from "node:url";
@@ -68,7 +71,8 @@ export async function withSandboxGlobals(bundle: string, directory: string): Pro
     define: Object.fromEntries(names.map((name) => [name, `${SCOPE}.strict.${name}`])),
     banner: `import ${SCOPE} from "${scope}";`,
   });
-  // `typeof` does not throw for a missing name. Both members have the same length, so the source map stays true.
+  // `strict` throws for a missing global, which `typeof` must not do, so there it is replaced by `global`. Both names
+  // have the same length, so the source map stays true.
   const underTypeof = new RegExp(`(typeof ${SCOPE})\\.strict(\\.[\\w$]+)(?![\\w$.[(]|\\?\\.)`, "g");
   return result.code
     .replace(underTypeof, "$1.global$2")

@@ -36,6 +36,7 @@ export async function testModuleOf(file: string): Promise<string | undefined> {
   const timeoutProblem = unknownTimeoutProblem(manifest);
   if (timeoutProblem !== undefined) throw new PluginError("plugin-manifest", timeoutProblem);
   const hasNamedExports = NAMED_EXPORT.test(readFileSync(file, "utf8"));
+  // A node's bundle has only the default export, so a file with others is bundled again (`false`: not for a debugger).
   return await withSandboxGlobals(
     hasNamedExports ? textOf(await bundlePackage(source, false, { allExports: true })) : text,
     source.directory,

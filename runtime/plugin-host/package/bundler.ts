@@ -1,5 +1,8 @@
-// Bundles a plugin package into one closed ES module. The output is reproducible: it contains no absolute path, and no
-// setting outside the package affects it. The standard APIs are added only if the package uses them.
+// Bundles a plugin package into one closed ES module, which imports only modules without I/O (closed.ts). The output is
+// reproducible: it contains no absolute path, and no setting outside the package affects it.
+//
+// The "standard APIs" (sdk/standard/) implement `fetch`, `node:fs` and the like on top of `ctx`. They are added only if
+// a first build shows that the package uses them.
 
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -43,12 +46,14 @@ export interface BundleOptions {
 /** The optional parts of the standard APIs (sdk/standard/) that a package uses. */
 interface Needs {
   readonly standardApis: boolean;
+  /** `ctx.$`, the shell template of zx. */
   readonly dollar: boolean;
   readonly webSocket: boolean;
   readonly legacyCiphers: boolean;
 }
 
 const OUTPUT_FILE = "plugin.bundle.js";
+/** The first build replaces each use of a global of the standard APIs by this name, to find it in the output. */
 const GLOBAL_MARKER = "systoleGlobalMarker";
 const WEBSOCKET_MARKER = `${GLOBAL_MARKER}.WebSocket`;
 /** Reads the global, also as a member of `globalThis`. undici only assigns it. */
@@ -61,8 +66,11 @@ const DEFINE = {
   __dirname: '"/"',
   __filename: `"/${OUTPUT_FILE}"`,
 };
-/** Dynamic loads. Libraries use them for optional parts; in an author's own file they can only fail. */
-const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
+/**
+ * Loads of a module by a computed name. Libraries use them for optional parts; in an author's own file they can only
+ * fail.
+ */
+const COMPUTED_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
 /**
  * The first line of a bundle with the standard APIs. It keeps the real global object (sdk/standard/real-global.ts), and
  * declares a `require` that always throws.
@@ -120,6 +128,7 @@ function readPacked({ directory, entry, shown }: PackageSource): Uint8Array {
 
 /** Compiles the package's own code alone, to see what it refers to. */
 async function findNeeds(source: PackageSource, options: BundleOptions): Promise<Needs> {
+  // `true`: the modules that Systole provides are left out.
   const resolver = new Resolver(source, true);
   const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
   const entry = entryOf(source, { standardApis: false, dollar: false }, options);
@@ -132,17 +141,20 @@ async function findNeeds(source: PackageSource, options: BundleOptions): Promise
     mangleProps: /^\$$/,
     mangleQuoted: true,
     mangleCache: {},
-    logOverride: OPEN_LOADS,
+    logOverride: COMPUTED_LOADS,
   });
 
-  const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
-  if (open) {
-    const text = `${open.file}:${open.line} loads a module by a computed name. Use a static import.`;
+  const computedLoad = warnings.find(
+    ({ id, location }) => id in COMPUTED_LOADS && !isDependency(location?.file ?? ""),
+  )?.location;
+  if (computedLoad) {
+    const text = `${computedLoad.file}:${computedLoad.line} loads a module by a computed name. Use a static import.`;
     throw new PluginError("plugin-closed", `Plugin ${source.shown} is refused: ${text}`);
   }
 
   const code = outputFiles?.[0]?.text ?? "";
   const dollar = mangleCache?.["$"] !== undefined;
+  // Any use of esbuild's `__require`, other than its definition and the wrappers of provided.ts for Node.js modules.
   const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);
   return {
     standardApis: dollar || requires || resolver.usesStandardModule || code.includes(GLOBAL_MARKER),

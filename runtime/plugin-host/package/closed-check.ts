@@ -1,5 +1,6 @@
-// Checks that a bundle is closed without stalling the caller's thread. Parsing a cloud SDK takes seconds on a busy
-// machine, and a node whose main thread is silent for that long is fenced.
+// Checks that a plugin bundle is closed (it imports only modules without I/O, see closed.ts) without stalling the
+// caller's thread. Parsing a cloud SDK takes seconds on a busy machine, and a node whose main thread is silent for that
+// long is fenced.
 
 import { once } from "node:events";
 import { isMainThread } from "node:worker_threads";

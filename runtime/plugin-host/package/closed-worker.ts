@@ -1,4 +1,5 @@
-// Worker thread that checks one large bundle for closed-check.ts.
+// Worker thread for closed-check.ts. It checks that one large bundle is closed: that it imports only modules without
+// I/O.
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { PluginErrorCode } from "../../../sdk/errors.ts";

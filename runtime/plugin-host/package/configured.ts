@@ -1,5 +1,5 @@
 // Bundles the plugins that the node's configuration names into its state directory. This is the only place where a node
-// grants full trust, and only to entries of `trustedPlugins`.
+// grants full trust (running without a sandbox), and only to entries of `trustedPlugins`.
 
 import { existsSync } from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";

@@ -1,5 +1,6 @@
-// The digests of the bundles that are known to be closed. This is separate from closed.ts, so that a node with only
-// such plugins never loads the parser.
+// Remembers the digests of the plugin bundles that are known to be closed, which means that they import only modules
+// without I/O. This is separate from the check itself (closed.ts), so that a node with only such plugins never loads
+// the parser.
 
 import { createHash } from "node:crypto";
 import { setBounded } from "../bounded-map.ts";

@@ -15,7 +15,9 @@ export interface PluginSource {
   readonly text: string;
   /** Comments to append for a debugger. */
   readonly debugComments?: string;
-  /** It was granted full trust: `module` is not closed, and `text` only imports it. Set by `fullTrustSource`. */
+  /**
+   * It runs without a sandbox. `module` may then import anything, and `text` only imports it. Set by `fullTrustSource`.
+   */
   readonly fullTrust?: true;
 }
 

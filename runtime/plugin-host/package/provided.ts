@@ -1,5 +1,6 @@
-// Resolves and loads the modules that Systole adds to a bundle: the SDK, the standard APIs, zx and stubs. Their names
-// do not depend on the installation path, so bundles are reproducible.
+// Resolves and loads the modules that Systole adds to a plugin's bundle: the SDK, zx, stubs, and the standard APIs,
+// which implement `fetch`, `node:fs` and the like on top of `ctx`. Their names do not depend on the installation path,
+// so bundles are reproducible.
 
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";

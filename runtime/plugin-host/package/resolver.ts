@@ -1,4 +1,7 @@
 // esbuild plugin that resolves a package's imports, and refuses forbidden ones before anything is read.
+//
+// "Provided" modules are those that Systole adds to a bundle (provided.ts): the SDK, stubs, and the standard APIs,
+// which implement `fetch`, `node:fs` and the like on top of `ctx`.
 
 import { relative, sep } from "node:path";
 import type { OnLoadArgs, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
@@ -13,7 +16,10 @@ import { loadProvided, PROVIDED, provided, providedRelative, zxDirectory } from 
 import type { PackageSource } from "./source.ts";
 import { builtinName, standardModule } from "./standard-modules.ts";
 
-/** zx as a plugin imports it, and as the standard APIs do. */
+/**
+ * The two forms of zx: `bound` runs its commands through `ctx`, and is what a plugin gets. `real` is what that form
+ * itself imports.
+ */
 const ZX: Readonly<Record<string, { readonly bound: string; readonly real: string }>> = {
   zx: { bound: "standard/zx/zx.ts", real: "zx/build/index.js" },
   "zx/core": { bound: "standard/zx/core.ts", real: "zx/build/core.js" },
@@ -123,6 +129,7 @@ export class Resolver {
     return (kind === "require-call" || kind === "dynamic-import") && isDependency(this.#shown(importer));
   }
 
+  /** Resolves to a stub for a module that is not in the bundle. Loading it throws MODULE_NOT_FOUND. */
   #missing(path: string): OnResolveResult {
     this.usesStandardModule = true;
     return provided(`missing/${path}`);
@@ -135,6 +142,11 @@ export class Resolver {
     return { path: found.path, sideEffects: found.sideEffects };
   }
 
+  /**
+   * Resolves a module of Node.js (standard-modules.ts). A `pure` one has no I/O, and stays an import. A `layer` is
+   * replaced by its standard API. An `unavailable` one becomes a stub that throws when it is used, so that a library
+   * that only imports it still loads.
+   */
   #resolveBuiltin(name: string, args: OnResolveArgs): OnResolveResult {
     const { kind, importer, namespace } = args;
     const isStandard = namespace === PROVIDED && importer.startsWith("standard/");
@@ -179,6 +191,7 @@ export class Resolver {
 
   async #load(args: OnLoadArgs): Promise<OnLoadResult> {
     const file = readOwnFile(args.path, args.with, this.#source.directory);
+    // `isText` is false only for a file that is not UTF-8.
     if ("problem" in file) return this.#refuse(file.isText ? "plugin-outside" : "plugin-syntax", file.problem);
     const shown = this.#shown(args.path);
     if (file.loader === undefined || file.loader === "json") return file;
@@ -191,6 +204,7 @@ export class Resolver {
 
 export const ENTRY_FILE = "systole:entry.js";
 
+/** Whether the importer is a provided module or the generated entry, as opposed to a file of the package. */
 function isImportOfSystole({ namespace, importer }: OnResolveArgs): boolean {
   return namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
 }

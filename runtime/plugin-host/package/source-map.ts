@@ -34,6 +34,10 @@ function nameOf(source: string, directory: string): string {
   return isVirtual || path.startsWith("../") ? SYSTOLE_SOURCE : path;
 }
 
+/**
+ * Reduces a map. All mappings of the plugin's own files are kept. In other code, a mapping is kept only where the file
+ * or line changes.
+ */
 function reduced(full: BundleMap, directory: string, detail: Detail): BundleMap {
   const names = full.sources.map((source) => nameOf(source, directory));
   const own = names.map(isOwnSource);

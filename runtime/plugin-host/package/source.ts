@@ -24,7 +24,10 @@ export interface PackageSource {
   readonly shown: string;
   /** From its package.json. */
   readonly version?: string;
-  /** Its package.json says `"systole": { "fullTrust": true }`. That is known without running any of its code. */
+  /**
+   * Its package.json says `"systole": { "fullTrust": true }`. That is known without running any of its code. With full
+   * trust, a plugin runs without a sandbox.
+   */
   readonly asksFullTrust?: boolean;
   /** `directory` is temporary: it was unpacked from a tarball. */
   readonly isUnpacked?: boolean;

@@ -1,4 +1,5 @@
-// Provides the self-contained script that every exported agent begins with.
+// Provides the self-contained script that every exported agent begins with. An exported agent is a plugin that was
+// turned into an OCF or fence agent, which runs without a node.
 
 import { releaseModule } from "./release-module.ts";
 

@@ -28,6 +28,9 @@ export const UNAVAILABLE_MODULES: Readonly<Record<string, string>> = {
   ...Object.fromEntries(["domain", "repl", "sqlite", "v8", "wasi"].map((name) => [name, FULL_TRUST])),
 };
 
+/**
+ * `pure`: it has no I/O, and is used as it is. `layer`: it is implemented over `ctx`. `instead`: advice for the error.
+ */
 export type StandardModule =
   | { readonly is: "pure" }
   /** `file`: below STANDARD_DIRECTORY. */

@@ -1,5 +1,6 @@
-// Compiles a plugin with full trust into one module. Only its own files and the SDK go in. Modules of Node.js, packages
-// and native addons stay where they are, and Node.js loads them as it would for any program.
+// Compiles a plugin with full trust, which runs in Node.js without a sandbox, into one module. Only its own files and
+// the SDK go in. Modules of Node.js, packages and native addons stay where they are, and Node.js loads them as it would
+// for any program.
 
 import { statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -129,6 +130,7 @@ async function resolved(
   files.add(found.path);
   const inside = relative(directory, found.path).split(sep);
   const isOwn = inside[0] !== ".." && !inside.includes("node_modules") && extname(found.path) !== ".node";
+  // The TypeScript and JSON files of other packages are compiled in too.
   if (isOwn || /\.([cm]?ts|json)$/.test(found.path)) return { path: found.path };
   const isRequired = kind === "require-call" || kind === "require-resolve";
   return { path: isRequired ? found.path : pathToFileURL(found.path).href, external: true };

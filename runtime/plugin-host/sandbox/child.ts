@@ -1,4 +1,5 @@
-// A guest's child process: bounded line I/O, the tail of stderr, and termination. session.ts interprets the lines.
+// The child process in which a plugin runs (the guest): bounded line I/O, the tail of stderr, and termination.
+// session.ts interprets the lines.
 
 import { closeSync, openSync } from "node:fs";
 import { oneLine } from "../../model/one-line.ts";

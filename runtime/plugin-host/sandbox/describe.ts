@@ -1,5 +1,5 @@
-// Reads a plugin's manifest by running it once in the sandbox without permissions. A plugin with full trust runs
-// unconfined.
+// Reads a plugin's manifest (its definition as data) by running it once in the sandbox without permissions, and with
+// bubblewrap (`wall`) where that works. A plugin with full trust runs unconfined.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

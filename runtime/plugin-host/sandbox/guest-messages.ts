@@ -1,5 +1,5 @@
-// Schemas of the messages from a guest. All input is untrusted: any other line gets the guest killed. session.ts checks
-// the protocol state.
+// Schemas of the messages from a guest, which is the process that runs a plugin. All input is untrusted: any other line
+// gets the guest killed. wire.ts describes the protocol, and session.ts checks its state.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

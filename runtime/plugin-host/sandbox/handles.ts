@@ -1,5 +1,5 @@
-// The host's table of a guest's open streams, by handles that the guest chooses. Each call has its own table, so calls
-// cannot share a handle.
+// The node's table of the open streams of a plugin's process (the guest), by handles that the guest chooses. Each call
+// has its own table, so calls cannot share a handle.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { ByteReader, ByteWriter, Connection, Listener, Subprocess } from "../../../sdk/mod.ts";

@@ -1,5 +1,5 @@
-// Table of the host methods that a guest can call, with their argument schemas. The capabilities check the permissions
-// (capabilities/context.ts).
+// Table of the host methods, with their argument schemas. Each is the node's side of a function of `ctx`, which a
+// plugin's process (the guest) requests. The capabilities check the permissions (capabilities/context.ts).
 
 import * as Type from "typebox";
 import { AgentError } from "../../../sdk/errors.ts";

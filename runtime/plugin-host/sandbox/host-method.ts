@@ -1,4 +1,5 @@
-// Defines a host method with validated arguments, and the schemas that several methods share.
+// Defines a host method with validated arguments, and the schemas that several methods share. A host method is the
+// node's side of a function of `ctx`, which a plugin's process (the guest) requests. host-calls.ts lists them.
 
 import type { Static, TObject } from "typebox";
 import * as Type from "typebox";

@@ -1,5 +1,5 @@
-// Kills guests that a crashed node left behind. A guest usually exits when its input ends or its parent dies, but not
-// if it is in an endless loop and has no parent-death signal.
+// Kills the plugin processes (guests) that a crashed node left behind. A guest usually exits when its input ends or its
+// parent dies, but not if it is in an endless loop and has no parent-death signal.
 
 import { readFileSync, realpathSync } from "node:fs";
 import { tryOrUndefined } from "../../os/best-effort.ts";

@@ -11,8 +11,8 @@ import { watchGuest } from "./watch-guest.ts";
 
 const MEMORY_LIMIT_MIB = 256;
 /**
- * The limit on CPU time for loading. Unlike a plugin, the module does all its work while it loads, which takes seconds
- * for the largest cluster.
+ * The limit for loading, without the time spent waiting for a CPU (own-time.ts). Unlike a plugin, the module does all
+ * its work while it loads, which takes seconds for the largest cluster.
  */
 const LOAD_LIMIT_MS = 10_000;
 /** Attempts while the machine is too busy to start it. */
@@ -29,7 +29,8 @@ export interface LoadOnceOptions {
 }
 
 /**
- * Resolves to the exported `spec`. Rejects with GuestFailure (the module's fault) or GuestGone (time or memory limit).
+ * Resolves to the exported `spec`, and to whether the module was sandboxed (`held`). Rejects with GuestFailure (the
+ * module's fault) or GuestGone (time or memory limit).
  */
 export async function loadOnce(
   module: LoadOnceOptions,
@@ -52,6 +53,7 @@ async function load(
   { name, source, kind, log }: LoadOnceOptions,
   directory: string,
 ): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
+  // `wall`: with bubblewrap, where that works.
   const limits = { uid: NOBODY, gid: NOBODY, heapMiB: MEMORY_LIMIT_MIB, wall: true };
   const program = await guestProgram(findDeno(), limits);
   const session = new GuestSession(program, directory, {

@@ -1,5 +1,5 @@
-// Polls a guest's memory use: often while it is busy or growing, rarely while idle. The polls of all guests fall on the
-// same instants, so more plugins cause no more wakeups.
+// Polls the memory use of a plugin's process (the guest): often while it is busy or growing, rarely while idle. The
+// polls of all guests fall on the same instants, so more plugins cause no more wakeups.
 
 import { alignedDelayMs } from "../../os/timers.ts";
 

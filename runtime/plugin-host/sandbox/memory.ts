@@ -1,5 +1,5 @@
-// Reads a guest's private memory from /proc, and makes the guest return its free memory to the system. Under
-// bubblewrap, the guest is a grandchild of the node, so these functions cover a tree of processes.
+// Reads the private memory of a plugin's process (the guest) from /proc, and trims it: makes it return its free memory
+// to the system. Under bubblewrap, the guest is a grandchild of the node, so these functions cover a tree of processes.
 
 import { constants } from "node:os";
 import { childrenOf, procText, trySignal } from "../../os/processes/proc.ts";

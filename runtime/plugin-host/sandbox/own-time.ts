@@ -1,5 +1,5 @@
-// Timeouts in a guest's "own time": the time in which it uses a CPU or is idle. Time spent waiting for a CPU or the
-// disk does not count, so that a busy machine does not make a guest look hung.
+// Timeouts in the "own time" of a plugin's process (the guest): the time in which it uses a CPU or is idle. Time spent
+// waiting for a CPU or the disk does not count, so that a busy machine does not make a guest look hung.
 
 import { procText, threadsOf } from "../../os/processes/proc.ts";
 import { processTree } from "./memory.ts";

@@ -108,7 +108,10 @@ function allowIdleExit(residency: Residency, { manifest: { kind, name }, pluginP
   pluginProcess.exitWhenIdle({ timers: residency.timers, isNeeded: () => residency.hasResources(name) });
 }
 
-/** Starts plugin processes, and reports their confinement. */
+/**
+ * Starts plugin processes, and reports how they are confined. A plugin with full trust runs without a sandbox
+ * (README.md).
+ */
 function createStarter({ directory, policy, apis, log, onEvent, debugging, residency }: PluginPoolOptions) {
   mkdirSync(directory, { recursive: true, mode: 0o755 });
   killLeftovers(directory);
@@ -119,15 +122,15 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
   const uid = policy.uid ?? NOBODY;
   /** A sandbox is required, but unavailable. */
   const refused = deno === undefined && policy.requireSandbox;
-  let held = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
+  let confinementText = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
 
-  let warned = false;
+  let hasWarned = false;
   /** Throws if a sandbox is required but unavailable. Warns once if plugins run without one. */
-  const allowed = (shown: string): void => {
+  const checkMayStart = (shown: string): void => {
     if (deno !== undefined) return;
     if (refused) throw new PluginError("plugin-sandbox", `${shown} is not started: ${NO_SANDBOX}.`);
-    if (warned) return;
-    warned = true;
+    if (hasWarned) return;
+    hasWarned = true;
     const text =
       "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in unconfined Node.js processes.";
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
@@ -148,7 +151,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
       wall: policy.wall ?? true,
       ...given({ debugging }),
     });
-    held = found.description;
+    confinementText = found.description;
     if (!described) reportConfinement(found, log, onEvent);
     described = true;
     return found;
@@ -156,7 +159,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
 
   const start = async (source: PluginSource): Promise<RunningPlugin> => {
     const { shown, text, module, debugComments, fullTrust } = source;
-    if (!fullTrust) allowed(shown);
+    if (!fullTrust) checkMayStart(shown);
     const pluginProcess = new PluginProcess(shown, text, {
       program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
       directory,
@@ -180,18 +183,19 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
 
   const confinement = (): Omit<PluginsStatus, "used"> => ({
     confinement: refused ? "refused" : trust,
-    held,
+    held: confinementText,
     ...fullTrustOf(trusted),
   });
   return {
     start,
-    allowed,
+    allowed: checkMayStart,
     trust,
     confinement,
     closeAll: () => Promise.all([...all].map((pluginProcess) => pluginProcess.close())),
   };
 }
 
+/** The status of a plugin, which is "starting" again while its process is restarted. */
 function asUsed({ pluginProcess, ...used }: UsedPlugin & { readonly pluginProcess?: PluginProcess }): UsedPlugin {
   return pluginProcess?.isReady === false ? { ...used, state: "starting" } : used;
 }
@@ -234,7 +238,7 @@ class Running {
 
 /** Opens the pool. It starts no process until one is requested. */
 export function openPluginPool(options: PluginPoolOptions): PluginPool {
-  const { start, allowed, trust, confinement, closeAll } = createStarter(options);
+  const { start, allowed: checkMayStart, trust, confinement, closeAll } = createStarter(options);
   /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
   /** The plugins that have been requested, with their state for the status. */
@@ -247,8 +251,9 @@ export function openPluginPool(options: PluginPoolOptions): PluginPool {
   const loader = createLoader({
     ...options,
     async evaluate(source, summary) {
+      // A plugin of the release comes with its definition as data, so no process is needed to read it.
       if (summary !== undefined) {
-        allowed(source.shown);
+        checkMayStart(source.shown);
         return { manifest: checkManifest(summary, source.shown, options.apis), trust };
       }
 

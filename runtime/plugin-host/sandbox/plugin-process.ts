@@ -3,6 +3,9 @@
 //
 // The first process defines the manifest, and a later process with a different manifest is refused. An agent's process
 // may also exit because it is idle (residency.ts).
+//
+// The process is called the guest, and a session is the protocol with one guest (session.ts). README.md shows how the
+// files of this directory build on each other.
 
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -236,6 +239,7 @@ export class PluginProcess {
           return await session.call({ ...request, placement }, context);
         } catch (error) {
           if (!(error instanceof GuestGone)) throw error;
+          // The process has died. A call that had not begun is always repeated, and an idempotent one a few times.
           const again = !error.begun || (!announce && attempts < MAXIMUM_ATTEMPTS);
           if (signal.aborted || !again) throw this.#gone(error.message, attempts);
           if (error.begun) attempts += 1;

@@ -1,5 +1,5 @@
-// Drops a guest's privileges with `setpriv`. Versions that support it also set a parent-death signal. Without
-// `setpriv`, Node.js only changes the user.
+// Drops the privileges of a plugin's process (the guest) with `setpriv`. Versions that support it also set a
+// parent-death signal. Without `setpriv`, Node.js only changes the user.
 //
 // The available method is probed once, and shown in the status and the log.
 
@@ -74,10 +74,10 @@ export function probePrivilegeDrop(user: GuestUser): Promise<PrivilegeDrop> {
   return rights;
 }
 
-let ending: Promise<readonly string[]> | undefined;
+let parentDeathPrefix: Promise<readonly string[]> | undefined;
 
 /** A command prefix that makes Linux kill a program when this process exits. Empty if setpriv cannot do that. */
 export function dieWithParentPrefix(): Promise<readonly string[]> {
-  ending ??= works([PARENT_DEATH_SIGNAL]).then((does) => (does ? [SETPRIV, PARENT_DEATH_SIGNAL, "--"] : []));
-  return ending;
+  parentDeathPrefix ??= works([PARENT_DEATH_SIGNAL]).then((does) => (does ? [SETPRIV, PARENT_DEATH_SIGNAL, "--"] : []));
+  return parentDeathPrefix;
 }

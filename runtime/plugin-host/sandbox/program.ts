@@ -1,5 +1,5 @@
-// Builds a guest's command line: Deno without permissions or, where there is no Deno, Node.js, which is reported as
-// "not sandboxed".
+// Builds the command line of a plugin's process (the guest): Deno without permissions or, where there is no Deno,
+// Node.js, which is reported as "not sandboxed".
 //
 // The guest's source is passed as a `data:` URL and the executable as a descriptor, so the unprivileged user needs no
 // access to the installation.

@@ -1,4 +1,4 @@
-// Queue that passes an HTTP request body from a guest to the host's client.
+// Queue that passes an HTTP request body from a plugin's process to the node's HTTP client.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { ByteWriter } from "../../../sdk/mod.ts";

@@ -38,6 +38,7 @@ export class Residency {
     this.#configured = new Set(used.filter(({ kind }) => kind === "resource-agent").map(({ name }) => name));
   }
 
+  /** Whether the resource's agent is a plugin whose process has exited for being idle. */
   isIdle(resource: AgentCall["resource"]): boolean {
     return isNative(resource) && [...this.#processes].some(([{ isIdle }, agent]) => isIdle && agent === resource.type);
   }

@@ -7,7 +7,7 @@ import { backoff } from "../../kernel/backoff.ts";
 const INITIAL_DELAY_MS = 250;
 const MAX_DELAY_MS = 30_000;
 /** The longest delay while a call waits. */
-const WANTED_PAUSE_MS = 500;
+const MAX_DELAY_FOR_CALL_MS = 500;
 /** A process that has lived this long resets the backoff. */
 const HEALTHY_AFTER_MS = 60_000;
 
@@ -34,14 +34,14 @@ export class Restarts {
     this.#startedMs = 0;
     const pauseMs = this.#failures === 0 ? 0 : backoff(this.#failures - 1, INITIAL_DELAY_MS, MAX_DELAY_MS);
     this.#failures += 1;
-    this.#arm(wanted ? Math.min(pauseMs, WANTED_PAUSE_MS) : pauseMs);
+    this.#arm(wanted ? Math.min(pauseMs, MAX_DELAY_FOR_CALL_MS) : pauseMs);
     return this.#pauseMs;
   }
 
   /** Shortens the delay, because a call is now waiting. */
   hasten(): void {
-    if (this.#timer === undefined || this.#pauseMs <= WANTED_PAUSE_MS) return;
-    this.#arm(Math.max(0, this.#endedMs + WANTED_PAUSE_MS - performance.now()));
+    if (this.#timer === undefined || this.#pauseMs <= MAX_DELAY_FOR_CALL_MS) return;
+    this.#arm(Math.max(0, this.#endedMs + MAX_DELAY_FOR_CALL_MS - performance.now()));
   }
 
   stop(): void {

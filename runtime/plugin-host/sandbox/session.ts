@@ -1,5 +1,5 @@
-// The protocol session with one guest: handshake, one plugin, then calls, during which the guest makes requests. The
-// guest is untrusted, and any protocol violation gets it killed.
+// The protocol session with one guest (a plugin's process, see README.md): handshake, one plugin, then calls, during
+// which the guest makes requests. The guest is untrusted, and any protocol violation gets it killed.
 //
 // Each call needs exactly one response, even if cancelled. Request ids must increase, and each request must belong to a
 // call of this host.
@@ -122,7 +122,7 @@ export class GuestSession {
   #pendingRequests = 0;
   #pendingCharacters = 0;
   /** Why the guest has ended. Undefined while it runs. */
-  #over: string | undefined;
+  #endReason: string | undefined;
   #isLate = false;
   #slowdown = 1;
   #runtimeBytes: number | undefined;
@@ -162,7 +162,7 @@ export class GuestSession {
 
   /** The guest is alive, and no ping is pending. */
   get isAvailable(): boolean {
-    return this.#over === undefined && this.#cancelPingTimeout === undefined;
+    return this.#endReason === undefined && this.#cancelPingTimeout === undefined;
   }
 
   get busy(): boolean {
@@ -196,7 +196,7 @@ export class GuestSession {
 
   /** Kills the guest unless it responds in time. */
   ping(): void {
-    if (this.#cancelPingTimeout !== undefined || this.#over !== undefined) return;
+    if (this.#cancelPingTimeout !== undefined || this.#endReason !== undefined) return;
     this.#lastPing += 1;
     this.#send({ method: "ping", params: { serial: this.#lastPing } });
     const limitMs = PING_TIMEOUT_MS * this.#slowdown;
@@ -248,8 +248,8 @@ export class GuestSession {
   }
 
   #request(request: HostRequest, context?: HostContext): { readonly id: number; readonly response: Promise<unknown> } {
-    if (this.#over !== undefined)
-      return { id: 0, response: Promise.reject(new GuestGone(this.#over, { begun: false, late: this.#isLate })) };
+    if (this.#endReason !== undefined)
+      return { id: 0, response: Promise.reject(new GuestGone(this.#endReason, { begun: false, late: this.#isLate })) };
     this.#lastCall += 1;
     const id = this.#lastCall;
     const response = new Promise((resolve, reject) => {
@@ -292,7 +292,7 @@ export class GuestSession {
   }
 
   #finish(why: string): void {
-    this.#over = why;
+    this.#endReason = why;
     this.#stopStartLimit();
     this.#cancelPingTimeout?.();
     this.#stopHangLimit?.();
@@ -306,7 +306,7 @@ export class GuestSession {
   }
 
   #receive(text: string): void {
-    if (this.#over !== undefined) return;
+    if (this.#endReason !== undefined) return;
     const line = readGuestLine(text);
     if (line === undefined) {
       this.end("wrote a line that is not a message of the sandbox protocol");

@@ -1,4 +1,6 @@
-// Host methods for files and streams. Bytes travel in Base64, and the trace shows only their count.
+// The node's side of the functions of `ctx` for files and streams, which a plugin's process (the guest) requests. `id`
+// is the guest's number for a stream (handles.ts). Bytes travel in Base64, and the trace that plugin authors see shows
+// only their count.
 
 import * as Type from "typebox";
 import { AgentError } from "../../../sdk/errors.ts";

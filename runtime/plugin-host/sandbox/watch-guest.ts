@@ -1,5 +1,5 @@
-// Enforces a guest's memory limit from its start, by polling and by a cgroup. The runtime's share depends on the
-// machine (an emulator multiplies it), so only what the plugin adds is counted.
+// Enforces the memory limit of a plugin's process (the guest) from its start, by polling and by a cgroup. The runtime's
+// share depends on the machine (an emulator multiplies it), so only what the plugin adds is counted.
 
 import { type ControlGroup, confine } from "./cgroup.ts";
 import { privateBytes, processTree } from "./memory.ts";

@@ -1,6 +1,6 @@
-// The protocol between host and guest: JSON-RPC 2.0, one message per line, on the guest's standard input and output.
-// The guest sends `ready`, gets one plugin (`load`), then performs calls. During a call it sends a request, tagged with
-// the call's id, for each side effect.
+// The protocol between the node (the host) and a plugin's process (the guest): JSON-RPC 2.0, one message per line, on
+// the guest's standard input and output. The guest sends `ready`, gets one plugin (`load`), then performs calls. During
+// a call it sends a request, tagged with the call's id, for each side effect.
 //
 // Both sides import this file, so it imports only types.
 

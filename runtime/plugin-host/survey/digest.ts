@@ -44,8 +44,8 @@ export async function contentHash(path: string, facts: Results["describe"], budg
 
   const isSettled = epochMs() - Number(details.ctimeNs) / 1e6 > SETTLED_MS;
   const hash = createHash("sha256").update(`${size} `);
-  // The file is pinned and checked first. Its directory's owner could put a link to a watchdog there, which an open
-  // arms.
+  // The file is opened only as a reference (O_PATH), and checked before it is read. Its directory's owner could put a
+  // link to a watchdog device there, which a real open would arm.
   const file = await openFile(path, O_PATH | constants.O_NOFOLLOW, true);
   try {
     const opened = await fileCall("stat", file.path);

@@ -1,6 +1,8 @@
-// Examines the files and directories of one resource: their state, access and keyed digest. Files that neither a
-// directory's summary nor a drill's proof covers, such as logs, are listed as "extras". See
-// docs/internals/file-surveys.md.
+// Examines the files and directories of one resource: their state, access and keyed digest. The results of the nodes
+// are compared to tell whether a standby could take over (docs/internals/file-surveys.md).
+//
+// Files that come and go, such as logs and backups, are listed apart as "extras". They are no part of a directory's
+// summary, nor of the proof that a failover drill leaves, which a change of the other files voids.
 
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
@@ -147,6 +149,7 @@ export class Examiner {
     };
   }
 
+  /** Whether the node may read the content: below the `granted` path, or if every user may read it. */
   async #mayRead({ granted }: WantedFile, realPath: string, facts: FileFacts): Promise<boolean> {
     if (granted !== undefined && isAnyWithin([realPath], [granted])) return true;
 
@@ -170,6 +173,7 @@ export class Examiner {
     const usability = (await this.#mayUse(realPath, facts, await accountOf(user), right)) ? "present" : "unreadable";
 
     const isShared = isOnSharedStorage(realPath, this.#mounts);
+    // No digest is made of a file on shared storage, nor of one that is meant to differ between nodes.
     const mayRead = !isShared && !isIndividual && (await this.#mayRead(wanted, realPath, facts));
     const entry: SurveyedFile = {
       ...named,
@@ -191,6 +195,8 @@ export class Examiner {
     if (ends === undefined) throw new Error("There is too much to read at once; the next survey continues.");
 
     const digest = this.digest(path, ends);
+    // For a large file, `digest` covers only the size and both ends, as on nodes of 0.3.0. `fullDigest` covers all of
+    // it.
     if (facts.size <= WHOLE_FILE_BYTES) return { digest };
 
     const whole = await contentHash(realPath, facts, this.#largeFileBudget, "whole");

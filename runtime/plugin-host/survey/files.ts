@@ -1,5 +1,8 @@
-// Lists the files of a resource on this node, from its agent, its unit and its `compare-paths`. See
-// docs/internals/file-surveys.md.
+// Surveys the files of a resource on this node, so that nodes can be compared. The paths come from its agent, its unit
+// and its `compare-paths`. See docs/internals/file-surveys.md.
+//
+// A "gap" is a reason why files may be missing from the list. "Extras" are files such as logs and backups, which are
+// listed apart from the entries (examiner.ts).
 
 import {
   type FilesRequest,
@@ -21,6 +24,10 @@ import { pathsIn } from "./mentions.ts";
 import { findPrivateDirectories } from "./private-directories.ts";
 import { serviceFiles } from "./units.ts";
 
+/**
+ * The files that the agent declares (`ResourcePaths` in the SDK). Its data is left out, because that is located instead
+ * of compared (survey.ts).
+ */
 function agentFiles({ paths, user, contentUser = user }: PathsFinding): WantedFile[] {
   return paths.flatMap(({ kind, path, realPath, isRestricted }): WantedFile[] => {
     const file = { path, user, granted: isRestricted ? undefined : realPath };
@@ -73,6 +80,7 @@ async function examineAll(examiner: Examiner, wanted: WantedFile[], withFallback
       break;
     }
 
+    // The entries that a directory may fill. One is reserved for each wanted file that is still to come.
     const room = MAX_SURVEYED_FILES - entries.size - (wanted.length - index);
     const found = await withFallback(path, examiner.examine(file, room), { entries: [unexamined(file)], extras: [] });
     merge(entries, found.entries, path);
@@ -114,6 +122,7 @@ export async function surveyFiles(
 
   const wanted = [...agentFiles(finding), ...(unit?.files ?? [])];
   const user = finding.user ?? wanted.find((file) => file.kind === "program" && file.user !== undefined)?.user;
+  // `added` are the paths of `compare-paths`. `granted: "/"` lets the node read any file below them.
   wanted.push(...added.map((path) => ({ path, kind: "configuration", user, granted: "/", namesAll: true }) as const));
 
   const examiner = new Examiner(request, signal);

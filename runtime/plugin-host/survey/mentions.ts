@@ -1,4 +1,7 @@
 // Finds the files that the settings and scripts of a system service name. No format is known, so it looks for paths.
+//
+// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
+// could take over (docs/internals/file-surveys.md).
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";
@@ -28,6 +31,7 @@ export function pathsIn(text: string): string[] {
   return (text.match(ABSOLUTE_PATH) ?? []).map((path) => resolve(path));
 }
 
+/** Whether a path looks like something that the service reads, such as its configuration. */
 function isInput(path: string): boolean {
   return isInputPath(path) && !OF_THE_NODE.test(path);
 }

@@ -1,4 +1,7 @@
 // Finds the directories whose file names read-only users must not learn from a survey.
+//
+// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
+// could take over (docs/internals/file-surveys.md).
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
@@ -20,7 +23,7 @@ function directoriesAbove(path: string): string[] {
 
 /**
  * The outermost directories above these files that not every user may list. One that cannot be examined counts too. A
- * data directory of the service's user does not: the server chooses the names in it.
+ * directory of replicated data that root does not own never counts, because the server chooses the names in it.
  */
 export async function findPrivateDirectories(
   files: readonly SurveyedFile[],

@@ -44,6 +44,10 @@ async function surveyMount({ directory, device = "" }: NonNullable<SurveyCall["m
   return { data, ...(mountPoint !== directory && { mountPoint }) };
 }
 
+/**
+ * Locates the data of a service. What the instances of a clone replicate among themselves need not be shared, and is
+ * left out.
+ */
 async function surveyService(call: SurveyCall, { paths, failure }: PathsFinding): Promise<Survey> {
   const data = await locate(paths.filter(({ kind }) => kind === "data" || (kind === "replicated" && !call.isCloned)));
   return { data, ...given({ failure: failure && failureText(failure) }) };
@@ -62,6 +66,7 @@ async function surveyData(call: SurveyCall, finding: PathsFinding, signal: Abort
   }
 }
 
+/** Surveys the data of a resource and, with a `request`, its files. Undefined if there is nothing to report. */
 export async function survey(
   call: SurveyCall,
   request: FilesRequest | undefined,

@@ -1,6 +1,9 @@
 // Finds the files of a systemd unit or an init script, and checks that a unit has those without which it cannot start.
 //
 // Sources: systemctl(1), systemd.exec(5), and the output of systemd 252.
+//
+// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
+// could take over (docs/internals/file-surveys.md).
 
 import { basename, resolve } from "node:path";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
@@ -73,6 +76,11 @@ function customaryPaths(name: string): string[] {
   return [...settings.map((path) => `/etc/${path}`), ...libraries];
 }
 
+/**
+ * The files of a unit: its programs, the files that systemd reads for it, and those that its commands and settings
+ * mention. `shown` is the output of `systemctl show`. In each file, `granted: "/"` lets the node read it whoever owns
+ * it, and `isInferred` marks what a node of 0.3.0 would not find (examiner.ts).
+ */
 export async function unitFiles(shown: RunResult, mountPoints: readonly string[] = []): Promise<ServiceFiles> {
   const user = unitProperty(shown, "User") || undefined;
   const commands = commandsOf(shown);

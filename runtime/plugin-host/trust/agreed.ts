@@ -3,6 +3,9 @@
 //
 // A new version gets calls only after it has observed the same as the current one (comparison.ts). If it cannot be
 // activated, the previous version stays while the lock names it: an update may fail, but it stops no resource.
+//
+// The lock is a list in the CIB. For each plugin, it has the digest and the approved permissions ("grants") of the
+// current version and of the previous one. A "local" plugin is one from the node's configuration file.
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -69,6 +72,7 @@ interface ActiveVersion {
 
 interface LockedState {
   locked: LockedPlugin;
+  /** The version that is active on this node, which may lag behind the lock. */
   present: ActiveVersion | undefined;
   problem: PluginError | undefined;
   /** Serializes all work on this plugin. */
@@ -238,6 +242,7 @@ export class AgreedPlugins implements PluginTrust {
     return this.#candidates.offer(bytes, signatures);
   }
 
+  /** Tests a version without activating it. `ProofRequest.purpose` in types.ts explains the cases. */
   async prove(request: ProofRequest): Promise<PluginProof> {
     const { kind, name } = request;
     const agreed = this.#plugins.get(keyOf(kind, name));
@@ -273,6 +278,7 @@ export class AgreedPlugins implements PluginTrust {
     return this.#candidates.prove(request, displayName(agreed.locked), await this.#baseline(agreed));
   }
 
+  /** The version to compare a new one with: the active one, or else a local plugin that it would replace. */
   async #baseline({ locked, present, isNew }: LockedState): Promise<Baseline | undefined> {
     if (present !== undefined) return { manifest: present.granted, pluginProcess: present.pluginProcess };
     return isNew ? await this.#options.local.running(locked) : undefined;
@@ -315,6 +321,7 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   #add(locked: LockedPlugin, isStarting: boolean): LockedState {
+    // A plugin that is in the lock when the node starts may have run here before, unless it was never approved.
     const isNew = !isStarting || (locked.current.grants === undefined && locked.previous === undefined);
     const agreed: LockedState = { locked, present: undefined, problem: undefined, work: Promise.resolve(), isNew };
     this.#scheduleReconcile(agreed);
@@ -358,13 +365,13 @@ export class AgreedPlugins implements PluginTrust {
       return;
     }
 
-    const news = agreed.problem?.message !== problem.message;
+    const isNewProblem = agreed.problem?.message !== problem.message;
     agreed.problem = problem;
     if (isTransient(problem)) this.#retrySoon(agreed);
     const kept = locked.previous !== undefined && (await this.#tryActivate(agreed, locked.previous)) === undefined;
     if (!kept) this.#end(agreed);
 
-    if (!news) return;
+    if (!isNewProblem) return;
     const stays = (what: string) =>
       this.#emit("warning", problem.code, `${problem.message} ${what} stays in use.`, locked.name);
     if (kept) stays(`The previous version (${versionLabel(locked.previous)})`);
@@ -390,6 +397,7 @@ export class AgreedPlugins implements PluginTrust {
     const grants = this.#checkPolicy(shown, version);
 
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));
+    // The same bytes are active already, and need no new process. Only their grants may have changed.
     if (present?.version.sha512 === version.sha512 && (present.pluginProcess !== undefined || !isWanted)) {
       agreed.present = { ...present, version, granted: granted(present.manifest, grants) };
       return;
@@ -401,6 +409,7 @@ export class AgreedPlugins implements PluginTrust {
       checkManifestMatches(shown, locked, version, manifest);
       const running = { manifest: granted(manifest, grants), pluginProcess };
       const before = await this.#baseline(agreed);
+      // `unproven`: the operator wants this version even if it observes something else.
       if (before !== undefined && version.unproven !== true) await this.#requireAgreement(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
 

@@ -1,5 +1,7 @@
 // Fetches, evaluates and tests candidates: the versions of plugins that are not active yet. Each process that is
 // started for that is closed again.
+//
+// A version is tested by running it beside the present one (update-tests.ts). The verdict is called a proof.
 
 import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
@@ -144,6 +146,7 @@ export class Candidates {
     const { updateTests, nodeName } = this.#options;
     const refusal = await updateTests.refusal(before?.manifest, candidate.manifest);
     if (refusal !== undefined) return refusal;
+    // A rollback is not compared with the present version, which may be the one that is wrong.
     if (purpose === "rollback")
       return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };
     if (before?.pluginProcess === undefined)

@@ -1,6 +1,6 @@
-// The local plugins, which the node's configuration file names, and their name conflicts with the cluster's lock. A
-// local plugin with full trust keeps its name. Any other is replaced as in an update, once the cluster's version has
-// passed the comparison.
+// The local plugins, which the node's configuration file names, and their name conflicts with the plugins that were
+// added to the cluster (its plugin lock, see agreed.ts). A local plugin with full trust keeps its name. Any other is
+// replaced as in an update, once the cluster's version has reported the same states (comparison.ts).
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";

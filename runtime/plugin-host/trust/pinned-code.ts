@@ -1,5 +1,5 @@
-// Keeps the code with which each running resource was started, and which its start record pins. That code monitors and
-// stops the resource if the node no longer has its plugin.
+// Keeps the code with which each running resource was started. The resource's start record (services/start-records/)
+// "pins" that code by its digest. It monitors and stops the resource if the node no longer has its plugin.
 
 import { existsSync, readFileSync } from "node:fs";
 import { tryOrUndefined } from "../../os/best-effort.ts";
@@ -35,7 +35,8 @@ export class PinnedCode implements AgentSource {
   async load(kind: "resource-agent", name: string, signal?: AbortSignal, pinned?: Code): Promise<LoadedAgent> {
     try {
       const plugin = await this.#plugins.load(kind, name, signal);
-      // A full disk is no reason to refuse a monitor or a stop.
+      // The plugins of the release are always there, so they are not stored. A failure to store another is ignored,
+      // because a full disk is no reason to refuse a monitor or a stop.
       return this.#bundled.has(name) ? plugin : { ...plugin, code: tryOrUndefined(() => this.#keep(plugin, pinned)) };
     } catch (error) {
       if (pinned === undefined || !(error instanceof PluginError)) throw error;
@@ -57,6 +58,7 @@ export class PinnedCode implements AgentSource {
     }
   }
 
+  /** Stores the plugin's code unless it is stored already, and returns what the start record pins. */
   #keep({ source, manifest }: RunningPlugin, pinned: Code | undefined): Code | undefined {
     if (source === undefined) return undefined;
 

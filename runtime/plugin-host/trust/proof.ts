@@ -26,9 +26,14 @@ export function mismatchProof(misfits: readonly string[]): PluginProof {
   return { good: false, text, comparisons: [] };
 }
 
+/**
+ * The verdict on the comparisons of the present version with the new one. It is bad if they differ, or if a busy device
+ * could not be read. A subject that the present version could not read does not count against the new one, but is
+ * named.
+ */
 export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): PluginProof {
-  const against = comparisons.filter(({ agree }) => !agree);
-  const differs = against.filter(({ present, candidate }) => present !== BUSY && candidate !== BUSY);
+  const disagreeing = comparisons.filter(({ agree }) => !agree);
+  const differs = disagreeing.filter(({ present, candidate }) => present !== BUSY && candidate !== BUSY);
   if (differs.length > 0) {
     const all = listed(
       differs.map(({ subject, present, candidate }) => `${subject} (${present} before, ${candidate} now)`),
@@ -36,17 +41,18 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
     return { good: false, text: `the new version reports other states than the present one: ${all}.`, comparisons };
   }
 
-  if (against.length > 0) {
-    const text = `${subjects(against)} could not be compared: the device is busy with other calls. Try again.`;
+  if (disagreeing.length > 0) {
+    const text = `${subjects(disagreeing)} could not be compared: the device is busy with other calls. Try again.`;
     return { good: false, text, comparisons };
   }
   if (comparisons.length === 0)
     return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
 
-  const open = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
+  const unread = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
   const often = rounds === 1 ? "" : ` in ${rounds} rounds`;
-  const same = open.length === comparisons.length ? "" : ` and reports the same states as the present version${often}`;
+  const same =
+    unread.length === comparisons.length ? "" : ` and reports the same states as the present version${often}`;
   const rest =
-    open.length === 0 ? "" : ` Not compared: ${subjects(open)}, for lack of a reading by the present version.`;
+    unread.length === 0 ? "" : ` Not compared: ${subjects(unread)}, for lack of a reading by the present version.`;
   return { good: true, text: `it starts${same}.${rest}`, comparisons };
 }

@@ -1,4 +1,7 @@
 // Types for offering, testing and verifying the plugins of the cluster's lock.
+//
+// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
+// permissions. A "proof" is the verdict of testing a new version beside the current one.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { PluginDescription, PluginOffer, PluginProof, PluginVerification } from "../../model/plugins/schema.ts";
@@ -13,6 +16,7 @@ export interface ProofRequest {
   readonly sha512: string;
   /** Detached signatures, verified by this node's own rules. */
   readonly signatures: readonly string[];
+  /** For how long the comparison with the current version is repeated. With 0, it is made once. */
   readonly shadowMs: number;
   /**
    * What to test. By default, it is an update. `add` compares only with a local plugin of the same name. `rollback`

@@ -31,14 +31,15 @@ export class UpdateTests {
     this.#cib = cib;
   }
 
+  /** Remembers the last monitor call of each plugin's resource, which both versions repeat in a comparison. */
   noteAgent(call: AgentCall): void {
     if (isNative(call.resource) && call.verb === "monitor")
       setBounded(this.#monitors, call.resource.id, call, MAX_ENTRIES);
   }
 
   /**
-   * Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are
-   * ignored.
+   * Refuses a version that does not accept the parameters in use: those of the configuration, and those with which
+   * running resources were started. Configured parameters that `present`, the version in use, refuses too are ignored.
    */
   async refusal(present: Manifest | undefined, candidate: Manifest): Promise<PluginProof | undefined> {
     const { deps } = this.#options;
@@ -74,8 +75,8 @@ export class UpdateTests {
     const records = openStartRecords(states);
     const known = new Set([...configured, ...[...this.#monitors.values()].map(({ resource }) => resource)].map(idOf));
     return states.instances().flatMap((id) => {
-      const as = known.has(baseId(id)) ? records.of(id) : undefined;
-      return as?.type === name ? [{ id, parameters: as.parameters }] : [];
+      const record = known.has(baseId(id)) ? records.of(id) : undefined;
+      return record?.type === name ? [{ id, parameters: record.parameters }] : [];
     });
   }
 }

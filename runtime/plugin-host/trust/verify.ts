@@ -1,4 +1,7 @@
 // `systole plugin verify`: checks a locked plugin on this node from scratch.
+//
+// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
+// permissions.
 
 import type { PluginFinding, PluginVerification } from "../../model/plugins/schema.ts";
 import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../model/records/plugin-lock.ts";
@@ -18,6 +21,7 @@ export interface VerifyDeps {
 }
 
 export interface RunState {
+  /** The digest of the version that is active on this node. */
   readonly sha512: string | undefined;
   /** The plugin is ready, but unused on this node. */
   readonly isUnused: boolean;
@@ -31,14 +35,14 @@ export async function verifyPlugin(
   tools: VerifyDeps,
 ): Promise<PluginVerification> {
   const { current, kind, name } = locked;
-  const asAgreed = runs.sha512 === current.sha512;
+  const isAgreedVersion = runs.sha512 === current.sha512;
   const here = runs.isUnused ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
-  const text = asAgreed ? here : (runs.problem?.message ?? "does not run here yet");
+  const text = isAgreedVersion ? here : (runs.problem?.message ?? "does not run here yet");
   const findings = [
     ...(await bytesFindings(locked, runs, tools)),
     approvalFinding(current),
     signatureFinding(locked, tools.rules),
-    { what: "process", good: asAgreed, text } as const,
+    { what: "process", good: isAgreedVersion, text } as const,
   ];
   return { kind, name, sha512: current.sha512, good: findings.every(({ good }) => good), findings };
 }

@@ -1,4 +1,5 @@
-// Merges the plugins of the cluster's lock with the bundled and locally configured ones.
+// Merges the "agreed" plugins with those of the release and of the node's configuration file. Agreed plugins are those
+// in the plugin lock, a list in the CIB of the plugins that were added to the cluster (agreed.ts).
 
 import { join } from "node:path";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
@@ -11,6 +12,9 @@ import { LocalPlugins } from "./local-plugins.ts";
 import { bundleDirectory, openBundleStore } from "./store.ts";
 import type { UpdateTests } from "./update-tests.ts";
 
+/**
+ * Opens the agreed plugins. `pinned` lists the bundles with which running resources were started, which must be kept.
+ */
 export function openAgreed(
   options: PluginHostOptions,
   pool: PluginPool,
@@ -49,14 +53,14 @@ export function withAgreed(
     keepReady: (used) => pool.keepReady(used.filter((one) => !agreed.has(one))),
 
     status() {
-      const { used, ...held } = pool.status();
-      const first = agreed.used();
-      const others = used.filter(({ plugin }) => !first.some((one) => one.plugin === plugin));
-      return { ...held, used: [...first, ...others].sort((a, b) => (a.plugin < b.plugin ? -1 : 1)) };
+      const { used, ...confinement } = pool.status();
+      const ofLock = agreed.used();
+      const others = used.filter(({ plugin }) => !ofLock.some((one) => one.plugin === plugin));
+      return { ...confinement, used: [...ofLock, ...others].sort((a, b) => (a.plugin < b.plugin ? -1 : 1)) };
     },
 
     async all(wanted = () => true) {
-      const [first, others] = await Promise.all([agreed.all(wanted), pool.all(wanted)]);
+      const [ofLock, others] = await Promise.all([agreed.all(wanted), pool.all(wanted)]);
       const rest = await Promise.all(
         others.map(async (one) => {
           const named = { kind: one.kind ?? "", name: one.name };
@@ -64,12 +68,14 @@ export function withAgreed(
         }),
       );
 
+      // "~" sorts the plugins of an unknown kind last.
       const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name} ${one.origin}`;
-      return [...first, ...rest].sort((a, b) => (order(a) < order(b) ? -1 : 1));
+      return [...ofLock, ...rest].sort((a, b) => (order(a) < order(b) ? -1 : 1));
     },
   };
 }
 
+/** Describes a local plugin as refused, because the cluster's plugin of that name takes priority. */
 function superseded({ manifest: _, source: __, ...one }: FoundPlugin): FoundPlugin {
   const text = `${one.file} defines the ${one.kind} ${one.name}, and the cluster has agreed on another one of that name, which takes priority.`;
   return { ...one, problem: new PluginError("plugin-duplicate", text) };

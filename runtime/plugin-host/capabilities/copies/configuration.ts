@@ -1,5 +1,9 @@
 // Finds the configuration files on the command line of a candidate process. It tells whether the process uses the
 // declared file, and whether it uses further ones.
+//
+// A candidate is a process that may be a copy of a daemon (evidence.ts), and a target is the daemon's declared command
+// (target.ts). Agents such as nginx declare `configuredBy`: how their server is told its configuration file
+// (`CopyCriteria` in the SDK).
 
 import { basename, isAbsolute, join, resolve } from "node:path";
 import { isInputPath } from "../../../../sdk/daemon/paths.ts";
@@ -24,7 +28,10 @@ function absolute(path: string | undefined, base: string | undefined): string | 
   return base && resolve("/", base, path);
 }
 
-/** The directory against which the server has resolved a relative file; undefined if that is not known. */
+/**
+ * The directory against which the server has resolved a relative file; undefined if that is not known. `origin` is the
+ * directory in which the process was started. Once it has left that directory, `origin` comes from its variable PWD.
+ */
 function baseOf({ origin, hasLeftOrigin }: Candidate, words: readonly string[], target: Target): string | undefined {
   const { prefixOption, directoryOption } = target.configuredBy ?? {};
   // PWD may be stale, because only shells update it. It is trusted only if a required listener confirms the match.
@@ -34,6 +41,7 @@ function baseOf({ origin, hasLeftOrigin }: Candidate, words: readonly string[], 
   return hasLeftOrigin ? absolute(valuesOf(words, directoryOption).at(-1) ?? ".", start) : start;
 }
 
+/** Whether the server would load a file of this name from a configuration directory. */
 function isFragment(name: string, extension: string | undefined): boolean {
   return extension !== undefined && name.endsWith(extension) && !name.startsWith(".");
 }
@@ -51,11 +59,14 @@ async function configuredPaths(candidate: Candidate, target: Target, files: File
 
   const { option, defaults = {}, extension } = configuredBy;
   const words = splitOptions(args);
+  // The server's default file counts only if the option is certainly absent. It may be in the lost end of a title, or
+  // among combined short options.
   const mayHaveOption = isTitleCut || words.some((word) => word.startsWith("-") && word.includes(option.slice(1)));
   const named = mayHaveOption ? valuesOf(words, option) : [defaults[executable]];
   const operands = words.includes("--") ? words.slice(words.indexOf("--") + 1) : [];
 
   const base = baseOf(candidate, words, target);
+  // A server without `extension` reads one file, that of the last option. Others read all, also those after `--`.
   return (extension === undefined ? named.slice(-1) : [...named, ...operands]).map((file) => absolute(file, base));
 }
 
@@ -87,7 +98,11 @@ async function inputPaths(candidate: Candidate, target: Target, files: Files): P
     .map(pathOf);
 }
 
-/** Whether the process was given configuration that the declared command would not load. */
+/**
+ * Whether the process was given configuration that the declared command would not load. Such a process may be another
+ * service, so it is not stopped as a copy. A path that cannot be resolved or listed therefore counts as further
+ * configuration.
+ */
 export async function hasFurtherConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
   const { configuredBy, paths = [], programs, words } = target;
   const declared = await Promise.all(paths.map((path) => files.identify(path)));

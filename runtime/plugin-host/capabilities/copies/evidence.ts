@@ -1,5 +1,9 @@
 // Collects the evidence of what a candidate process has in common with a target, which is a daemon's declared command
 // (target.ts). rule.ts draws the conclusion.
+//
+// A copy is a process that runs the daemon's service, whoever has started it. `Evidence` in rule.ts explains each
+// value, and docs/reference/daemon-copies.md has the rules. Files are compared by their identity (`Files.identify`)
+// instead of their path, because the process may see other mounts than the node.
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
@@ -40,6 +44,7 @@ export function mayRunTarget(pid: number, { names, isScript, isOpaque }: Target)
   return name === "" || isOpaque || (isScript ? isInterpreter(name) : names.includes(name));
 }
 
+/** Reads what /proc says about a process. `command` is its command line, whose first word becomes `title`. */
 export async function candidateOf(identity: ProcessIdentity, command: readonly string[], files: Files) {
   const { pid } = identity;
   const thread = liveThread(pid);
@@ -79,7 +84,9 @@ export async function candidateOf(identity: ProcessIdentity, command: readonly s
     variable,
     sharesMounts: view === files.view,
     isInContainer: hasOwnNamespace(thread, "pid") || hasOwnNamespace(thread, "net"),
+    /** The identity of the file that a path names for this process. */
     identify: (path: string) => files.identify(resolve("/", origin ?? "", path), view),
+    /** The same for the target of one of its links in /proc. */
     identifyLink: (link: string) => view(inRoot(link)),
   };
 }
@@ -109,6 +116,7 @@ export async function argumentsOf(
   return called === undefined || (await identify(dirname(called))) === target.home ? words : undefined;
 }
 
+/** Whether two arguments name the same file or, if the declared one names no file, are the same word. */
 function isSame(wanted: Argument, found: Argument | undefined): boolean {
   return wanted.file === undefined ? wanted.word === found?.word : wanted.file === found?.file;
 }
@@ -123,7 +131,18 @@ function hasNameInAncestry(pid: number, { names }: Target): boolean {
   return names.some((name) => shown.includes(name.slice(0, NAME_CHARACTERS)));
 }
 
-/** Compares the program and the arguments of a process with the target's. */
+/**
+ * Compares the program and the arguments of a process with the target's. `found` are its arguments, and `hasProgram`
+ * says whether it runs the target's executable or script. The first case that applies counts:
+ *
+ * - `same`: it runs that program, and for a runtime such as python3 also the declared code. Or it has the name and the
+ *   arguments of a launcher that the node cannot see through, such as a shim of pyenv.
+ * - `similar`: a runtime runs the declared script, or the arguments end with those of such an opaque wrapper.
+ * - `unknown`: the wrapper is opaque, a title hides the script, or the process is related by its operands or its name.
+ * - `other`: none of these.
+ *
+ * A process in a container is never `same` or `similar`.
+ */
 function commandEvidence(
   { pid, title, hasTitle, executable = "", isInContainer }: Candidate,
   found: readonly Argument[],
@@ -139,16 +158,16 @@ function commandEvidence(
   // One executable can be several programs, by the name under which it is called.
   const hasName = names.includes(basename(title));
   const hasArguments = endsAlike && found.length === words.length && !hasTitle && (hasName || isScript);
-  const hasCode = !isGeneric || hasArguments || (operands.length > 0 && shared.length === operands.length);
+  const runsDeclaredCode = !isGeneric || hasArguments || (operands.length > 0 && shared.length === operands.length);
   const isBehindShim = isOpaque && hasName && hasArguments && words.some(({ file }) => file !== undefined);
-  if (!isInContainer && ((hasProgram && hasCode) || isBehindShim)) return { program: "same", hasArguments };
+  if (!isInContainer && ((hasProgram && runsDeclaredCode) || isBehindShim)) return { program: "same", hasArguments };
 
   const isRuntime = RUNTIME.test(basename(executable));
   const passesArguments = isOpaque && endsAlike && words.length > 1;
   if (!isInContainer && ((isRuntime && hasScript) || passesArguments)) return { program: "similar", hasArguments };
 
   const hidesScript = (isScript || hasProgram) && isRuntime && !RUNTIME.test(basename(title));
-  const isRelated = isGeneric ? operands.length > 0 && hasCode : hasNameInAncestry(pid, target);
+  const isRelated = isGeneric ? operands.length > 0 && runsDeclaredCode : hasNameInAncestry(pid, target);
   return { program: isOpaque || hidesScript || isRelated ? "unknown" : "other", hasArguments };
 }
 
@@ -162,7 +181,11 @@ function isSetApart(candidate: Candidate, { user, names }: Target): boolean {
   return isInOtherUnit || (user === undefined && uidOf(candidate) !== process.getuid?.());
 }
 
-/** Compares the environment, the user and the working directory of a process with the declared ones. */
+/**
+ * Compares the environment, the user and the working directory of a process with the declared ones. A conflicting value
+ * suggests another instance (`other`). Root in place of the declared user does not, because that is usual after a start
+ * by hand.
+ */
 async function settingsOf(candidate: Candidate, target: Target, files: Files): Promise<Evidence["settings"]> {
   const { env = {}, directory, user } = target;
   const uid = uidOf(candidate);
@@ -190,8 +213,11 @@ async function sharesPaths({ identify }: Candidate, { paths = [], words }: Targe
 /** Whether the arguments of a process name a declared path, or another file in its place. */
 function filesOf(candidate: Candidate, found: readonly Argument[], declared: readonly string[], { words }: Target) {
   const isDeclared = ({ file }: Argument) => file !== undefined && declared.includes(file);
+  // If the directory of the start is unknown, a relative argument with the same file name may be the declared file.
   const mayMean = (path: string, { word }: Argument) =>
     candidate.origin === undefined && !word.startsWith("/") && basename(word) === basename(path);
+  // The declared file is missing from the arguments, but the option before it is there, or a file with its extension.
+  // The "/" matches no extension, so a declared file without one is recognised only by its option.
   const isReplaced = (wanted: Argument, option = "") =>
     !found.some((argument) => isSame(wanted, argument) || mayMean(wanted.word, argument)) &&
     found.some(({ word }) =>
@@ -229,6 +255,7 @@ async function listensAnywhere({ identity, pid, thread }: Candidate): Promise<bo
 }
 
 function addressOf(held: readonly Listener[], { addresses, listener }: Target): Evidence["address"] {
+  // A wildcard listener may be meant for other addresses, unless the declared address is a loopback address.
   const isMeant = ({ overlap, address }: Listener) =>
     overlap === "exact" || (overlap === "wider" && "host" in address && LOOPBACK.test(address.host));
   if (held.some(isMeant)) return "same";
@@ -250,6 +277,7 @@ export async function evidenceOf(
 ): Promise<Evidence | undefined> {
   const args = await argumentsOf(candidate, target, files);
   const endsAlike = basename(candidate.words.at(-1) ?? "") === basename(target.args.at(-1) ?? "");
+  // Another program is examined only if it has a declared address or the same last argument, as behind a wrapper.
   if (args === undefined && held.length === 0 && !endsAlike) return undefined;
 
   const found = await identifyAll(candidate, args ?? candidate.words);
@@ -257,21 +285,25 @@ export async function evidenceOf(
   if (command.program === "other") return undefined;
 
   const declared = await Promise.all((target.paths ?? []).map((path) => files.identify(path)));
-  const isInPath = command.program === "same" && declared.includes(await candidate.identify(candidate.directory));
+  const worksInDeclaredPath =
+    command.program === "same" && declared.includes(await candidate.identify(candidate.directory));
   const named = (await sharesPaths(candidate, target, files)) ? filesOf(candidate, found, declared, target) : "other";
   const usesData =
-    !candidate.isInContainer && ((candidate.hasTitle && isInPath) || (await writesData(candidate, target, files)));
+    !candidate.isInContainer &&
+    ((candidate.hasTitle && worksInDeclaredPath) || (await writesData(candidate, target, files)));
 
+  // A process that resembles the daemon is credited with the sockets of its descendants, as a master is with those of
+  // its workers. If it listens only at other addresses, it is probably another instance.
   const isAlike = (command.program === "same" && command.hasArguments) || (command.program !== "unknown" && usesData);
   const address = addressOf(isAlike ? await served() : held, target);
   return {
     ...command,
     settings: await settingsOf(candidate, target, files),
     // A container that the daemon's wrapper has started may have the files under any name.
-    files: candidate.isInContainer ? "unknown" : named === "unknown" && isInPath ? "same" : named,
+    files: candidate.isInContainer ? "unknown" : named === "unknown" && worksInDeclaredPath ? "same" : named,
     address: isAlike && address === "absent" && (await listensAnywhere(candidate)) ? "other" : address,
     usesData,
-    sharesOnlyDirectory: named === "unknown" && isInPath,
+    sharesOnlyDirectory: named === "unknown" && worksInDeclaredPath,
     hasDeclaredData: (target.data ?? []).length > 0,
     isSetApart: isSetApart(candidate, target),
   };

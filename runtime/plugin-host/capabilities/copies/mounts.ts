@@ -1,5 +1,8 @@
-// Compares the mounts of a process with the node's. It is not known which files the process reads, so any difference
-// counts.
+// Compares the mounts of a process with the node's. A process with other mounts may serve other files under the same
+// paths, so it is no proven copy of a daemon (docs/reference/daemon-copies.md). It is not known which files the process
+// reads, so any difference counts.
+//
+// A `FileView` maps a path to its device and its path on that device, as one process sees it.
 //
 // Source: systemd.exec(5), for what the sandbox of a unit mounts.
 
@@ -17,6 +20,7 @@ const TEMPORARY_DIRECTORY = /^(\/var)?\/tmp$/;
  */
 const SYSTEM_SOURCES = ["/dev", "/run/systemd"];
 
+/** Whether the mount is one that systemd makes for the sandbox of a unit. */
 function isSandbox({ point, device, root }: Mount, nodeView: FileView): boolean {
   const sources = SYSTEM_SOURCES.flatMap((directory) => nodeView(directory) ?? []);
   return TEMPORARY_DIRECTORY.test(point) || sources.some((source) => isWithin(source, `${device} ${root}`));

@@ -34,8 +34,15 @@ export interface Evidence {
 }
 
 /**
- * How strongly the evidence says that the process is a copy. `command`: it runs the declared command. `program`: it
- * provides the service with another command. `possible`: it cannot be ruled out. Undefined if it is something else.
+ * How strongly the evidence says that the process is a copy. Undefined if it is something else.
+ *
+ * - `command`: it runs the declared command. This is a proof.
+ * - `program`: it runs another command, but its address and files show the same service. This is a proof too.
+ * - `possible`: it is neither proven nor ruled out.
+ *
+ * The cluster stops a proven copy, so a wrong proof would stop somebody else's service. A possible copy is never
+ * signalled, but a start on its node is refused, so that the service does not run twice. In doubt, the result is
+ * therefore `possible`.
  */
 export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "address"> | undefined {
   const { program, hasArguments, settings, files, address, usesData } = evidence;
@@ -48,18 +55,23 @@ export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "addre
   const usesFiles = files === "same" || usesData;
   // The declared command, at the declared address.
   if (hasCommand && address === "same") return "command";
+  // The declared command with all its settings, at an address that overlaps the declared one through a wildcard.
   if (isIdentical && overlaps) return "command";
 
-  // The declared command without the address needs more: it may take its data from its user, or an undeclared variable.
+  // Without the address, the declared command is no proof by itself: another instance may have the same command, and
+  // take its data from its user or from an undeclared variable. It counts if nothing was declared that could tell
+  // instances apart, or if the process uses the declared files and listens at no other address.
   const { sharesOnlyDirectory, hasDeclaredData, isSetApart } = evidence;
-  const hasOwnFiles = usesData || (files === "same" && !(sharesOnlyDirectory && isSetApart));
+  const usesDeclaredFiles = usesData || (files === "same" && !(sharesOnlyDirectory && isSetApart));
   if (isIdentical && address === "undeclared" && !hasDeclaredData && !isSetApart) return "command";
-  if (hasCommand && settings !== "unset" && hasOwnFiles && address !== "other") return "command";
+  if (hasCommand && settings !== "unset" && usesDeclaredFiles && address !== "other") return "command";
 
-  // Another command needs the address, because a second instance, a backup or a check may use the same files.
+  // Another command needs the address, because a second instance, a backup or a check may use the same files. It must
+  // also use the declared files, unless it is the same program and none are declared.
   if (listens && (program === "unknown" ? usesData : usesFiles)) return "program";
   if (program === "same" && address === "same" && files === "undeclared" && settings !== "other") return "program";
 
+  // Nothing is proven. The process stays suspect if it shares the address, the whole command, the data or the files.
   const sharesData = usesData && program !== "unknown" && address !== "other";
   const sharesFiles = program === "same" && hasArguments && files === "same" && address === "undeclared";
   return overlaps || isIdentical || sharesData || sharesFiles ? "possible" : undefined;

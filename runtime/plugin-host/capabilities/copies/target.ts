@@ -1,5 +1,7 @@
 // Resolves the declaration of a daemon into targets: the commands and files by which its copies are recognised. A
 // wrapper script gives one target for itself, and one for the command that it executes.
+//
+// A copy is a process that runs the daemon's service, whoever has started it (docs/reference/daemon-copies.md).
 
 import { basename, dirname, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
@@ -33,7 +35,10 @@ export class Files {
   readonly view = fileViewOf("self");
   #hasHung = false;
 
-  /** Runs a lookup. Undefined if it fails or hangs. After a hang, paths that could hang again are skipped. */
+  /**
+   * Runs a lookup. Undefined if it fails or hangs. Only a foreign path can hang: one outside the file systems that the
+   * node itself depends on (os/files/resource-files.ts). After one hang, all foreign paths are skipped.
+   */
   async attempt<Result>(path: string, lookUp: (path: string) => Promise<Result>): Promise<Result | undefined> {
     const settled = async () => ({ result: await lookUp(path).catch(() => undefined) });
     if (!isForeign(path)) return (await settled()).result;
@@ -43,6 +48,7 @@ export class Files {
     return outcome?.result;
   }
 
+  /** The first of the paths at which there is a file. */
   async first(paths: readonly string[]): Promise<string | undefined> {
     for (const path of paths) if (await this.attempt(path, () => firstFile([path]))) return path;
     return undefined;
@@ -101,6 +107,8 @@ async function unwrap(command: Invocation, file: string, interpreter: string | u
   if (!SHELL.test(basename(file))) return undefined;
 
   const [first = "", ...args] = command.args;
+  // `sh -c SCRIPT NAME ARGS...`: NAME becomes $0, so the script's arguments begin after it. Otherwise `sh FILE
+  // ARGS...`.
   if (/^-\w*c$/.test(first)) return behindScript(args[0] ?? "", { ...command, args: args.slice(2) });
   return behindScript(await read(resolve(command.directory ?? "/", first)), { ...command, args });
 }

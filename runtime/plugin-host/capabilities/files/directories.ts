@@ -1,4 +1,6 @@
-// Directory and metadata operations of `ctx.fs`. Paths are checked in paths.ts.
+// Directory and metadata operations of `ctx.fs`. `holdPath` (paths.ts) checks a path against the plugin's permissions,
+// and keeps its directory open, so that it cannot be replaced by a link meanwhile. Its last argument says whether a
+// final link that the permission names is followed.
 
 import { dirname, join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";

@@ -1,4 +1,5 @@
-// Write modes for a file in a held directory: create, replace, overwrite and append.
+// The ways in which `ctx.fs` writes a file: replace, overwrite and append. `held` is a path that has passed the
+// permission check, and whose directory is kept open (paths.ts). `path` is what the plugin wrote, for messages.
 
 import { randomUUID } from "node:crypto";
 import { constants } from "node:fs";
@@ -81,6 +82,7 @@ async function checkOwnerInSharedDirectory(
   { uid }: FileFacts,
   path: string,
 ): Promise<void> {
+  // The files of root and of the node's user are safe.
   if (isTrusted(uid)) return;
   const directory = await fileCall("stat", folder);
   if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;

@@ -1,4 +1,8 @@
-// `ctx.fs`: reads and writes files for plugins. Paths are checked in paths.ts.
+// `ctx.fs`: reads and writes files for plugins. paths.ts checks each path against the plugin's permissions, and "holds"
+// it: its directory stays open, so that it cannot be replaced by a link meanwhile.
+//
+// The flag `whole` (the `true` or `false` after a path) follows a link in the last component, if the permission names
+// it literally and root or the node's user owns it. Without the flag, the link itself is meant, as in a removal.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
@@ -69,6 +73,10 @@ function hasVanished(path: string, error: unknown): boolean {
   return (code === "ESRCH" && path.startsWith("/proc/")) || (code === "ENODEV" && path.startsWith("/sys/fs/cgroup/"));
 }
 
+/**
+ * Reads a file, or resolves to undefined if it is missing. If the file is a link (ELOOP), its target is checked and
+ * read.
+ */
 async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
   const read = async (target: string, whole: boolean): Promise<Buffer | undefined> => {
     const held = await holdPath(grants, { kind: "read", path: target }, whole);

@@ -2,6 +2,9 @@
 // a granted directory opens nothing else, even in a race.
 //
 // Only links in the literal part of a grant, before its first wildcard, need no second grant: /var/run/x means /run/x.
+//
+// A grant is a path pattern that the plugin is permitted (../grants.ts). A link is "trusted" if root or the node's user
+// owns it (links.ts).
 
 import { constants } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -64,7 +67,7 @@ export function checkChangeable(status: FileFacts, path: string): void {
   if (status.type === "file" && status.nlink > 1) refuse("more than one hard link");
 }
 
-/** Opens a directory for path lookups, without read permission. */
+/** Opens a file or directory only as a reference to it, which needs no read permission and has no side effect. */
 export const O_PATH = IS_LINUX ? 0o10000000 : 0;
 
 /** A checked path whose directory is held open. */
@@ -87,7 +90,10 @@ export function checkedRequest(grants: PathGrants, request: PathRequest): PathRe
   return plain;
 }
 
-/** Resolves the links in the literal part of the grant. `whole`: including the last component. */
+/**
+ * The path that the grant is meant to allow: the trusted links in the grant's literal part are resolved, and the rest
+ * stays as written. If the grant names the whole path, a link in its last component is resolved only with `whole`.
+ */
 export async function intendedPath(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
   const { path } = request;
   const written = grants.literalPrefix(request);
@@ -97,7 +103,8 @@ export async function intendedPath(grants: PathGrants, request: PathRequest, who
 
 /**
  * Opens a path's directory and checks its real location. Later operations go through the descriptor, so swapping the
- * directory for a link has no effect. Undefined if the directory is missing. `whole`: see `intendedPath`.
+ * directory for a link has no effect. Undefined if the directory is missing. With `whole`, a trusted link in the last
+ * component is followed if the grant names it literally. Without, the operation concerns the link itself.
  */
 export async function holdPath(grants: PathGrants, request: PathRequest, whole = false): Promise<HeldPath | undefined> {
   const { path } = request;
@@ -118,6 +125,7 @@ export async function holdPath(grants: PathGrants, request: PathRequest, whole =
     const below = directory.path;
     const real = IS_LINUX ? await fileCall("readlink", below) : await fileCall("realpath", dirname(plain));
     const there = join(real, name);
+    // A link that the grant does not name has led to another place, which needs a grant of its own.
     const isElsewhere = there !== plain && there !== (await intendedPath(grants, checked, whole));
     if (isElsewhere) grants.check({ ...request, path: there });
 

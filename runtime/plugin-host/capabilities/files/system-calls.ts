@@ -1,4 +1,6 @@
-// The system calls of `ctx.fs`. A path is checked as it is written, like the argument of a program.
+// The functions of `ctx.fs` that stand for single system calls or simple tools, such as `status`, `move` and
+// `copyTree`. They can run as another user. Unlike in files.ts, a path is checked against the permissions only as it is
+// written, like the argument of a program.
 
 import { constants } from "node:fs";
 import { AgentError } from "../../../../sdk/errors.ts";

@@ -1,6 +1,6 @@
-// Lets a plugin connect to the addresses that it has found for granted names. Libraries cache them in the plugin's
-// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to
-// them.
+// Lets a plugin that may connect to a host name also connect to the addresses of that name. Libraries resolve a name
+// once, and cache its addresses in the plugin's process, across calls and resources. So the node caches the answers of
+// DNS for each plugin. It caches no decision: each call applies its own permissions (grants) to them.
 
 import { endpointOf, ResolvedNames } from "../../../../sdk/grants/names.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
@@ -58,6 +58,7 @@ export function withResolvedNames(grants: InstanceGrants, signal: AbortSignal, r
     allows,
     check: (request) => grants.check(resolved.byName(request, grants.allows)),
     remember,
+    /** Admits the address of a request if an earlier call has found it for a name that this call may use too. */
     async recall(request) {
       if (answers.size === 0 || request.kind !== "net" || "name" in request) return;
 

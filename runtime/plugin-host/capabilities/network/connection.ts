@@ -75,6 +75,7 @@ export class HostConnection {
     }
   }
 
+  /** Takes over a socket that is already connected. */
   adopt(socket: Socket): Connection {
     this.#use(socket);
     return this.#connection(socket);

@@ -55,7 +55,15 @@ function subnets(...networks: readonly string[]): (address: string) => boolean {
   return (address) => list.check(address, familyName(address));
 }
 
-/** Whether the grant of a name covers one of its addresses. */
+/**
+ * Whether the grant of a name covers one of its addresses.
+ *
+ * - A loopback address is covered only for `localhost`, or for a name below it that the operator has set in a
+ *   parameter. Such a name covers nothing else.
+ * - A link-local, multicast or broadcast address is never covered.
+ * - An address of this machine is covered only if the operator has set the name in a parameter.
+ * - Any other address is covered.
+ */
 async function isCovered(name: string, address: string, grants: Grants, resolver: Resolver): Promise<boolean> {
   const [plain = ""] = normalizeHost(address).split("%");
   const isLocalhost = name === "localhost" || (name.endsWith(".localhost") && grants.isParameterHost(name));

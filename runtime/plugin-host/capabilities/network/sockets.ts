@@ -56,6 +56,7 @@ export async function dialTcp(
 
 /** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */
 export async function dialUnix(grants: PathGrants, path: string, signal: AbortSignal): Promise<Socket> {
+  // `true`: the socket may be a link that the permission names, such as one below /var/run.
   const held = (await holdPath(grants, { kind: "unix", path }, true)) ?? noDirectory("connect to", path);
   return await withHeldPath(held, () =>
     withPinnedFile(held, async (name, status) => {
@@ -65,6 +66,7 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
           `${path} is the control socket of a node. No permission opens it to a plugin.`,
           { denied: true },
         );
+      // A socket on a file system that may hang is connected outside this thread (os/files/unix-socket.ts).
       return await (isForeignSocket(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
     }),
   );

@@ -1,4 +1,5 @@
-// Stream sockets for plugins: outgoing TCP, TCP listeners and Unix sockets, each under its own permission.
+// Stream sockets for plugins: outgoing TCP, TCP listeners and Unix sockets, each under its own permission. `scope`
+// counts them against the limits of the plugin's instance, and closes them when the call ends (../call-scope.ts).
 
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
@@ -85,6 +86,7 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
     async connect(peer) {
       const { host, port, tls, timeoutMs } = peer;
       const request = { kind: "net", address: host, port, protocol: "tcp" } as const;
+      // The host may be an address that an earlier call has found for a permitted name (address-cache.ts).
       await grants.recall?.(request);
       grants.check(request);
 

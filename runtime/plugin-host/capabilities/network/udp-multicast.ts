@@ -45,18 +45,18 @@ interface InterfaceSetting {
 }
 
 function membership(socket: Socket, { address: group, device }: UdpGroup): InterfaceSetting {
-  let on: string | undefined;
+  let joinedAddress: string | undefined;
   const reset = (): void => {
     try {
-      if (on !== undefined) socket.dropMembership(group, on);
+      if (joinedAddress !== undefined) socket.dropMembership(group, joinedAddress);
     } catch {
       // The membership ended with the interface.
     }
-    on = undefined;
+    joinedAddress = undefined;
   };
   const apply = ({ address }: Network): void => {
-    if (on !== address) reset();
-    on = address;
+    if (joinedAddress !== address) reset();
+    joinedAddress = address;
     try {
       socket.addMembership(group, address);
     } catch (error) {
@@ -73,26 +73,26 @@ export function setUpMulticast(
   { groups = [], device, hops = 1 }: UdpLocal,
   warn: (text: string) => void,
 ): MulticastRoute {
-  let own: Network | undefined;
-  const requests = groups.map((group) => membership(socket, group));
+  let sendingNetwork: Network | undefined;
+  const settings = groups.map((group) => membership(socket, group));
   if (device !== undefined) {
     const apply = (network: Network): void => {
       socket.setBroadcast(true);
       socket.setMulticastInterface(network.address);
       socket.setMulticastTTL(hops);
-      own = network;
+      sendingNetwork = network;
     };
     const reset = (): void => {
-      own = undefined;
+      sendingNetwork = undefined;
     };
-    requests.push({ device, apply, reset });
+    settings.push({ device, apply, reset });
   }
 
   let timer: NodeJS.Timeout | undefined;
   const warned = new Set<string>();
   const check = (): void => {
     const problems = new Map<string, string | undefined>();
-    for (const request of requests) problems.set(request.device, attempt(request) ?? problems.get(request.device));
+    for (const setting of settings) problems.set(setting.device, attempt(setting) ?? problems.get(setting.device));
     for (const [name, problem] of problems) {
       if (problem === undefined) warned.delete(name);
       else if (!warned.has(name)) {
@@ -100,15 +100,15 @@ export function setUpMulticast(
         warn(problem);
       }
     }
-    if (requests.length > 0) timer = setTimeout(check, POLL_INTERVAL_MS).unref();
+    if (settings.length > 0) timer = setTimeout(check, POLL_INTERVAL_MS).unref();
   };
   check();
 
   return {
     target(address) {
       if (device === undefined) return address;
-      if (address === BROADCAST) return own?.broadcast;
-      return own === undefined && isMulticast(address) ? undefined : address;
+      if (address === BROADCAST) return sendingNetwork?.broadcast;
+      return sendingNetwork === undefined && isMulticast(address) ? undefined : address;
     },
     close: () => clearTimeout(timer),
   };

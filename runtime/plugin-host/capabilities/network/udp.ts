@@ -99,9 +99,11 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
 
 interface SocketParts {
   readonly grants: Grants;
+  /** The destinations that `resolve` has found for granted names, as "ADDRESS PORT". They need no further check. */
   readonly resolved: ReadonlySet<string>;
   readonly signal: AbortSignal;
   readonly warn: (text: string) => void;
+  /** Translates or drops broadcast and multicast destinations, by the state of the interface. */
   readonly reach: MulticastRoute;
 }
 

@@ -1,5 +1,5 @@
-// Gives a test process synchronous access to the objects of the mirror (main.ts), which starts at the first use and
-// ends with the process.
+// Gives a test process synchronous access to the objects of the mirror: a process of the sandbox's Deno, which computes
+// what the test's Node.js cannot (main.ts). It starts at the first use, and ends with the test process.
 
 import { KeyObject } from "node:crypto";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";

@@ -1,5 +1,5 @@
-// The messages between a test process and its mirror. Data is copied; any other object stays in the mirror, and is
-// named by a handle.
+// The messages between a test process and its mirror, a Deno process that computes what the test's Node.js cannot
+// (main.ts). Data is copied; any other object stays in the mirror, and is named by a handle.
 
 import { Buffer } from "node:buffer";
 

@@ -1,7 +1,8 @@
 // Adds the built-ins that the sandbox has and an older Node.js lacks. They go onto the test's own prototypes, which the
 // bundle shares.
 //
-// Most come from core-js. Those that it lacks, or only approximates, come from the mirror or are written here.
+// Most come from core-js. Those that it lacks, or only approximates, are written here, or come from the mirror: a
+// process of the sandbox's Deno (../mirror/main.ts).
 
 import { types } from "node:util";
 import type { Mirror } from "../mirror/client.ts";

@@ -1,5 +1,5 @@
-// node:crypto and WebCrypto with the algorithms of the sandbox. No list is kept: the first use of each algorithm is
-// tried in the mirror.
+// Gives a plugin under test a node:crypto and a WebCrypto with exactly the algorithms of the sandbox. No list is kept:
+// the first use of each algorithm is tried in the mirror, which is a process of the sandbox's Deno (../mirror/main.ts).
 //
 // Node.js still does the work where it can, so that keys and streams are the objects that the test knows.
 
@@ -63,7 +63,7 @@ function checked(mirror: Mirror, name: string, original: () => unknown, position
         if (!(error instanceof NotCopyable)) throw error;
       }
 
-      // When Node.js fails, it lacks the algorithm, or the mirror fails too.
+      // If Node.js fails with an algorithm that works in the mirror, the mirror gives the result or the error.
       const recover = (error: unknown): unknown => {
         if (!supported.has(use)) throw error;
         return inMirror();

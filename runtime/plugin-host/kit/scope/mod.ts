@@ -1,5 +1,6 @@
-// The globals of a bundle inside a test process: those of the sandbox, no more and no fewer. This prevents accidents;
-// it is no sandbox.
+// The globals of a plugin's bundle inside a test process: those of the sandbox, no more and no fewer. This prevents
+// accidents; it is no sandbox. What Node.js lacks comes from the mirror, a process of the sandbox's Deno
+// (../mirror/main.ts).
 
 import nodeCrypto from "node:crypto";
 import { Mirror, type MirrorCommand } from "../mirror/client.ts";
@@ -24,8 +25,8 @@ function refuseEvaluation(): never {
 }
 
 /**
- * Creates the scope of a bundle. `missing` has the globals that the sandbox lacks. Without `command`, the sandbox has
- * this runtime, and only the globals differ.
+ * Creates the scope of a bundle. `missing` has the globals that the sandbox lacks. `command` starts the mirror. It is
+ * absent if the sandbox has the same runtime as the test, so that only the globals differ.
  */
 export async function createScope(missing: readonly string[], command?: MirrorCommand): Promise<Scope> {
   if (mirror === undefined && command !== undefined) {
@@ -35,24 +36,26 @@ export async function createScope(missing: readonly string[], command?: MirrorCo
   await builtInsAdded;
 
   const webCrypto = mirror === undefined ? crypto : mirroredWebCrypto(mirror);
-  const own: Record<PropertyKey, unknown> = {
+  const overrides: Record<PropertyKey, unknown> = {
     eval: refuseEvaluation,
     Function: new Proxy(Function, { apply: refuseEvaluation, construct: refuseEvaluation }),
     crypto: webCrypto,
   };
   const hidden = new Set<PropertyKey>(missing);
-  const ownerOf = (name: PropertyKey): object => (hidden.has(name) || Object.hasOwn(own, name) ? own : globalThis);
-  const global = new Proxy(own, {
+  const ownerOf = (name: PropertyKey): object =>
+    hidden.has(name) || Object.hasOwn(overrides, name) ? overrides : globalThis;
+  const global = new Proxy(overrides, {
     get: (_, name) => Reflect.get(ownerOf(name), name),
     set: (_, name, value) => Reflect.set(ownerOf(name), name, value),
     has: (_, name) => name in ownerOf(name),
-    ownKeys: () => [...new Set([own, globalThis].flatMap(Reflect.ownKeys))].filter((name) => name in ownerOf(name)),
+    ownKeys: () =>
+      [...new Set([overrides, globalThis].flatMap(Reflect.ownKeys))].filter((name) => name in ownerOf(name)),
   });
-  own["globalThis"] = global;
+  overrides["globalThis"] = global;
 
-  const strict = new Proxy(own, {
+  const strict = new Proxy(overrides, {
     get(_, name) {
-      if (name in own) return own[name];
+      if (name in overrides) return overrides[name];
       throw new ReferenceError(`${String(name)} is not defined: the sandbox has no such global`);
     },
   });

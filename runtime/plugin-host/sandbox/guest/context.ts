@@ -1,4 +1,5 @@
-// The guest's side of `ctx`. Each capability is a request to the host, which checks the permissions.
+// The `ctx` inside a plugin's process (the guest). Each capability is a request to the node (the host), which checks
+// the permissions.
 
 import type { HostCrypto, UdpSocket } from "../../../../sdk/mod.ts";
 import type { CallRequest } from "../wire.ts";

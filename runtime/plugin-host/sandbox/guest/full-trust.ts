@@ -1,4 +1,5 @@
-// The guest's side of full trust: it runs in Node.js without the lockdown (sandbox/trusted-program.ts).
+// Tells a plugin's process (the guest) whether it has full trust. It then runs in Node.js without a sandbox, and keeps
+// all its globals (sandbox/trusted-program.ts).
 
 import type { Readable, Writable } from "node:stream";
 

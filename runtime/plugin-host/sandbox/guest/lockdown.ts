@@ -1,5 +1,6 @@
-// The lockdown: removes every global of the guest that is not pure computation. Deno's permissions already make those
-// globals harmless. Removing them is defence in depth, protects the pipe to the host, and gives authors a clear error.
+// The lockdown: removes every global of a plugin's process that is not pure computation. Deno's permissions already
+// make those globals harmless. Removing them is defence in depth, protects the pipe to the host, and gives authors a
+// clear error.
 
 import { ALLOWED_MODULES } from "../../package/allowed-modules.ts";
 
@@ -81,6 +82,7 @@ async function importModulesOf(source: string): Promise<object> {
 /** Removes the globals, and installs `console`. Call it before the module `source` is loaded. */
 export async function lockDownGlobals(source: string, console: object): Promise<void> {
   const needed = await importModulesOf(source);
+  // Only a bundle with the standard APIs (sdk/standard/) is expected to import node:async_hooks.
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
   // Deno initialises many kept globals on first access, and may use the removed ones for that. All together take 4 MiB,
   // so only the named ones are loaded now.

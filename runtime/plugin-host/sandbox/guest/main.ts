@@ -1,5 +1,6 @@
 // Entry point of a plugin's process: Deno without permissions or, failing that, Node.js. It receives one plugin on
-// standard input, runs its functions on request, and forwards their capability calls to the host.
+// standard input, runs its functions on request, and forwards their capability calls to the node (the host). ../wire.ts
+// has the protocol.
 //
 // The module is imported dynamically from a `blob:` or `data:` URL, because Deno checks permissions for dynamic imports
 // but not for static ones.
@@ -194,6 +195,7 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
     const context = guestContext(id, request, link, controller.signal);
     const args: unknown[] = [...request.arguments];
     args.splice(request.contextAt, 0, context);
+    // Tells the host that the call has begun, and must not be repeated if this process dies.
     if (request.announce) send({ method: "begun", params: { call: id } });
     const result = await origins.run(request.resource, () => functionAt(plugin?.spec, request.member)(...args));
     send({ id, result: (request.member === "monitor" ? plainMonitorResult(result) : result) ?? null }, "soon");

@@ -1,5 +1,5 @@
-// The guest's end of the pipe, in Deno and Node.js. It takes over standard input and output, so that nothing else
-// writes to the host. The host does not rely on that.
+// The end of the pipe to the node (the host) inside a plugin's process, in Deno and Node.js. It takes over standard
+// input and output, so that nothing else writes to the host. The host does not rely on that.
 
 import { hostStreams } from "./full-trust.ts";
 

@@ -1,4 +1,4 @@
-// The guest's reader and writer for a stream that the host holds under a handle.
+// A plugin's reader and writer for a stream that the node (the host) holds for it under a numbered handle.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";

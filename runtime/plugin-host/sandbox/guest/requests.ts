@@ -1,4 +1,5 @@
-// The guest's request type, and helpers that encode and decode payloads.
+// The type of the requests that a plugin's process sends to the node (its host), and helpers that encode and decode
+// payloads.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 

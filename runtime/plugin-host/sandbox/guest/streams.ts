@@ -1,5 +1,5 @@
-// The files, programs, sockets and HTTP of a guest's `ctx`. The guest chooses the number of each handle, so it can
-// write before the host has answered.
+// The files, programs, sockets and HTTP of `ctx` inside a plugin's process (the guest). The node (the host) holds each
+// stream under a handle. The guest chooses the number of that handle, so it can write before the host has answered.
 
 import type { HeaderPairs, HttpRequestOptions } from "../../../../sdk/mod.ts";
 import { isRecord } from "../../../kernel/objects.ts";
