@@ -1,10 +1,10 @@
-// Tests `Precedence`, with which the plan verifier finds out whether one action must come before another. On random
+// Tests `Reachability`, with which the plan verifier finds out whether one action must come before another. On random
 // graphs, its search from both ends must agree with a plain transitive closure.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
+import { Reachability } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { runs } from "../../runs.ts";
 
 const SIZE = 12;
@@ -20,7 +20,7 @@ test("precedes agrees with the closure, and exactly what waits for a cycle is st
       return found;
     };
     const action = { kind: "pseudo", operation: "barrier", operationKey: "", attributes: {} } as const;
-    const precedence = new Precedence(
+    const precedence = new Reachability(
       IDS.map((id) => ({ id, priority: 0, action: { ...action, id }, inputs: inputsOf(id) })),
     );
 

@@ -5,7 +5,7 @@ import { md5Hex } from "../../../runtime/os/md5.ts";
 import { type Schedule, type schedule, scheduleCluster } from "../../../runtime/services/scheduler/mod.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { type Change, Course, isArrival, type Unit } from "../../../runtime/services/scheduler/verify/course.ts";
-import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
+import { Reachability } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { breaksConstraint, covers, earlierMembers, hasToLeave, isHealthy, isUndermined } from "./reasons.ts";
 import type { Log, Story } from "./stories.ts";
 import { execute, type World } from "./world.ts";
@@ -75,7 +75,7 @@ function planFor({ cib, nowEpochSeconds }: World, log?: Log): { plan: Schedule; 
   const cluster = readCluster(cib, { nowEpochSeconds, md5Hex });
   const plan = scheduleCluster(cluster);
   log?.(`plan: ${summaryOf(plan) || realActions(plan).join(", ")}`);
-  return { plan, course: new Course(cluster, new Precedence(plan.graph.synapses)) };
+  return { plan, course: new Course(cluster, new Reachability(plan.graph.synapses)) };
 }
 
 function realActions({ graph }: Schedule): string[] {

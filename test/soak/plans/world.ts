@@ -14,7 +14,7 @@ import {
 } from "../../../runtime/formats/simulate/status-edit.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
-import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
+import { Reachability } from "../../../runtime/services/scheduler/verify/precedence.ts";
 import { attributesOnNode, type GraphAction, type TransitionGraph } from "../../../runtime/services/transition.ts";
 
 export interface World {
@@ -55,7 +55,7 @@ const AGENT_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> =
 
 /** A failure ends the plan, as it does in the controller. */
 export function execute(world: World, graph: TransitionGraph): void {
-  for (const { action } of new Precedence(graph.synapses).runnable) {
+  for (const { action } of new Reachability(graph.synapses).runnable) {
     const call = callOf(action);
     if (action.kind === "pseudo" && call.operation !== "stonith") continue;
 

@@ -13,7 +13,7 @@ import { parametersOf, usesHostAddress, withOperationParameters } from "./parame
  * What a difference between a history entry and the configuration calls for. "unknown": the entry has no digest. A
  * running resource is then restarted, as its parameters cannot be trusted.
  */
-export type Change = "none" | "reload" | "restart" | "unknown";
+export type ChangeEffect = "none" | "reload" | "restart" | "unknown";
 
 const TIMEOUT = metaName("timeout");
 /** Assumed to be secret where the history does not say. */
@@ -31,12 +31,17 @@ interface Call {
  * Compares a history entry with the present definition of its operation. For a recurring operation, any result but
  * "none" means that it must be rescheduled.
  */
-export function changeOf(definitions: Definitions, primitive: Primitive, node: NodeValues, entry: Element): Change {
+export function changeOf(
+  definitions: Definitions,
+  primitive: Primitive,
+  node: NodeValues,
+  entry: Element,
+): ChangeEffect {
   const { operation: name = "", interval } = entry.attributes;
   const intervalMs = Math.max(0, Number(interval) || 0);
   const timeoutMs = intervalMs === 0 ? undefined : operationOf(definitions, primitive, name, intervalMs).timeoutMs;
 
-  const compareAs = (operationName: string, hostName: string, overrides?: Values): Change => {
+  const compareAs = (operationName: string, hostName: string, overrides?: Values): ChangeEffect => {
     const operation = findOperation(primitive.operations, operationName, intervalMs);
     const configured = parametersOf(definitions, primitive, node, hostName);
     const common = overrides === undefined ? configured : new Map([...configured, ...overrides]);
@@ -94,7 +99,7 @@ function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeVa
 }
 
 /** A plugin's parameter means the same under each of its names, so the entry may have been made with any of them. */
-function compareAllSpellings(definitions: Definitions, call: Call, entry: Element): Change {
+function compareAllSpellings(definitions: Definitions, call: Call, entry: Element): ChangeEffect {
   const change = compare(definitions, call, entry);
   const { provider, type } = call.primitive.agent;
   if (change === "none" || provider !== "systole") return change;
@@ -118,7 +123,7 @@ function compareAllSpellings(definitions: Definitions, call: Call, entry: Elemen
  * An entry has up to three digests: of all parameters, of those whose change needs a restart instead of a reload, and
  * of those that are not secret.
  */
-function compare(definitions: Definitions, call: Call, { attributes }: Element): Change {
+function compare(definitions: Definitions, call: Call, { attributes }: Element): ChangeEffect {
   const { "op-digest": whole, "op-restart-digest": restart, "op-secure-digest": secure } = attributes;
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
 

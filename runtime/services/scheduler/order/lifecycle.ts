@@ -10,7 +10,7 @@ import type { InstanceChore } from "./agenda.ts";
 import type { Context } from "./context.ts";
 import { IDLE, VERBS } from "./phases.ts";
 import type { Task } from "./plan.ts";
-import type { Scope } from "./scopes.ts";
+import type { OrderScope } from "./scopes.ts";
 
 /** An instance's steps run in this order. Those of one operation, such as the stops on several nodes, run together. */
 const LIFECYCLE: readonly RoleStep["operation"][] = [
@@ -39,7 +39,7 @@ export function orderLifecycles(context: Context): void {
 }
 
 /** A group, clone or bundle as a whole is demoted, stopped, started and promoted in that order. */
-function orderPhases({ draft, phases }: Context, scope: Scope): void {
+function orderPhases({ draft, phases }: Context, scope: OrderScope): void {
   let previous = IDLE;
   for (const verb of VERBS) {
     const phase = phases.of(scope, verb);

@@ -5,7 +5,7 @@ import { flatMap } from "../../../kernel/objects.ts";
 import type { RoleStep } from "../steps/step.ts";
 import type { Context } from "./context.ts";
 import type { Precedence } from "./precedences.ts";
-import type { Scope } from "./scopes.ts";
+import type { OrderScope } from "./scopes.ts";
 
 /**
  * For each precedence "first, then the start or stop of later" in which `later` migrates, makes its migrate_to wait.
@@ -16,7 +16,7 @@ export function orderMigrations(context: Context, precedences: readonly Preceden
   const { agenda, draft, phases } = context;
   if (!agenda.roleSteps.some((step) => step.migration !== undefined)) return;
 
-  const stepsIn = (scope: Scope, operation: RoleStep["operation"]) =>
+  const stepsIn = (scope: OrderScope, operation: RoleStep["operation"]) =>
     flatMap(scope.instances, (instance) => agenda.stepsOf(instance, operation));
 
   for (const { first, firstVerb, later, laterVerb, ordering, sameNode } of precedences) {

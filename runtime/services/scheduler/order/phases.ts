@@ -11,7 +11,7 @@ import type { Instance } from "../observe/state.ts";
 import type { Agenda } from "./agenda.ts";
 import type { Draft } from "./draft.ts";
 import type { Task } from "./plan.ts";
-import type { Scope, Scopes } from "./scopes.ts";
+import type { OrderScope, Scopes } from "./scopes.ts";
 
 /**
  * The four points of a phase. Without notifications, the announcement is the entry and the completion is the exit. For
@@ -35,10 +35,10 @@ export const IDLE: Phase = { announcement: NONE, entry: NONE, completion: NONE, 
 export class Phases {
   readonly #draft: Draft;
   readonly #agenda: Agenda;
-  readonly #notifications = new Map<Scope | undefined, Notification[]>();
+  readonly #notifications = new Map<OrderScope | undefined, Notification[]>();
   /** The interleaved clones whose prerequisites start somewhere. They count as started only after that. */
-  readonly #relays = new Set<Scope>();
-  readonly #phases: Record<Verb, Map<Scope, Phase>> = {
+  readonly #relays = new Set<OrderScope>();
+  readonly #phases: Record<Verb, Map<OrderScope, Phase>> = {
     demote: new Map(),
     stop: new Map(),
     start: new Map(),
@@ -60,7 +60,7 @@ export class Phases {
     }
   }
 
-  of(scope: Scope, verb: Verb): Phase {
+  of(scope: OrderScope, verb: Verb): Phase {
     if (scope.kind === "instance") return this.#ofInstance(scope, verb);
 
     const phase = this.#phases[verb].get(scope) ?? this.#ofCollection(scope, verb);
@@ -68,13 +68,13 @@ export class Phases {
     return phase;
   }
 
-  #ofInstance({ instances }: Scope, verb: Verb): Phase {
+  #ofInstance({ instances }: OrderScope, verb: Verb): Phase {
     const steps = instances[0] === undefined ? NONE : this.#agenda.stepsOf(instances[0], verb);
     return steps.length === 0 ? IDLE : { announcement: steps, entry: steps, completion: steps, exit: steps };
   }
 
   /** Creates the barriers of a phase of several instances, and links the phases of its parts between them. */
-  #ofCollection(scope: Scope, verb: Verb): Phase {
+  #ofCollection(scope: OrderScope, verb: Verb): Phase {
     const draft = this.#draft;
     const parts = scope.parts.map((part) => this.of(part, verb)).filter((part) => part !== IDLE);
     const notifications = this.#notifications.get(scope)?.filter((chore) => chore.verb === verb) ?? NONE;

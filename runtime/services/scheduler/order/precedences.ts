@@ -11,13 +11,13 @@ import type { Instance } from "../observe/state.ts";
 import type { Context } from "./context.ts";
 import { IDLE, VERBS } from "./phases.ts";
 import type { Rule } from "./rules.ts";
-import type { Scope } from "./scopes.ts";
+import type { OrderScope } from "./scopes.ts";
 
 /** One phase comes before another. It holds for their steps, and has consequences for migrations and probes. */
 export interface Precedence {
-  readonly first: Scope;
+  readonly first: OrderScope;
   readonly firstVerb: Verb;
-  readonly later: Scope;
+  readonly later: OrderScope;
   readonly laterVerb: Verb;
   readonly rule: Rule;
   readonly ordering?: Ordering;
@@ -53,8 +53,8 @@ function* sequences({ phases, scopes }: Context): Iterable<Precedence> {
     const rule = kind === "group" ? "group" : "ordered-clone";
 
     for (const verb of VERBS) {
-      let neighbour: Scope | undefined;
-      let lastBusy: Scope | undefined;
+      let neighbour: OrderScope | undefined;
+      let lastBusy: OrderScope | undefined;
       for (const later of activates(verb) ? parts : parts.toReversed()) {
         const busy = phases.of(later, verb) !== IDLE;
         if (busy && lastBusy !== undefined) yield { first: lastBusy, firstVerb: verb, later, laterVerb: verb, rule };
@@ -109,7 +109,7 @@ function* antiColocations({ agenda, scopes }: Context): Iterable<Precedence> {
 }
 
 /** For a mandatory anti-colocation: `first` gives up its role before `later` takes its own. */
-function* makeWay(first: Scope, later: Scope, leavingRole?: Role, arrivingRole?: Role): Iterable<Precedence> {
+function* makeWay(first: OrderScope, later: OrderScope, leavingRole?: Role, arrivingRole?: Role): Iterable<Precedence> {
   const sameNode = first.kind === "instance" && later.kind === "instance";
 
   for (const firstVerb of ROLE_CHANGES[leavingRole ?? "Started"].departures) {

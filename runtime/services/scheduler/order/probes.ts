@@ -10,10 +10,10 @@ import type { Agenda, InstanceChore } from "./agenda.ts";
 import type { Context } from "./context.ts";
 import type { Task } from "./plan.ts";
 import type { Precedence } from "./precedences.ts";
-import type { Scope } from "./scopes.ts";
+import type { OrderScope } from "./scopes.ts";
 
 /** The tasks that complete the probes of a scope. */
-type ProbesOf = (scope: Scope) => readonly Task[];
+type ProbesOf = (scope: OrderScope) => readonly Task[];
 
 export function orderProbes(context: Context, precedences: readonly Precedence[]): void {
   if (!context.agenda.chores.some((chore) => chore.kind === "probe")) return;
@@ -31,7 +31,7 @@ export function orderProbes(context: Context, precedences: readonly Precedence[]
 function probeIndex({ agenda, draft }: Context): ProbesOf {
   const waits = (probe: InstanceChore) => draft.inputs.has(probe);
 
-  return memoize((scope: Scope) => {
+  return memoize((scope: OrderScope) => {
     const probes = flatMap(scope.instances, (instance) => agenda.choresOf(instance, "probe"));
     const waiting = probes.filter(waits);
     const immediate = waiting.length === 0 ? probes : probes.filter((probe) => !waits(probe));
@@ -126,8 +126,8 @@ function orderBeforeRestarts(context: Context, probesOf: ProbesOf, precedences: 
   const prerequisites = prerequisitesOf(context, precedences);
 
   // Each scope has two barriers: `before` follows the probes of its prerequisites, and `after` also its own.
-  const points = new Map<Scope, { readonly before: readonly Task[]; readonly after: readonly Task[] }>();
-  const pointsOf = (scope: Scope) => {
+  const points = new Map<OrderScope, { readonly before: readonly Task[]; readonly after: readonly Task[] }>();
+  const pointsOf = (scope: OrderScope) => {
     const known = points.get(scope) ?? {
       before: [draft.barrier(`${scope.id}_prerequisites_probed`)],
       after: [draft.barrier(`${scope.id}_all_probed`)],
@@ -155,8 +155,8 @@ function orderBeforeRestarts(context: Context, probesOf: ProbesOf, precedences: 
 function prerequisitesOf(
   { agenda, scopes }: Context,
   precedences: readonly Precedence[],
-): ReadonlyMap<Scope, readonly Scope[]> {
-  const prerequisites = new Map<Scope, Scope[]>();
+): ReadonlyMap<OrderScope, readonly OrderScope[]> {
+  const prerequisites = new Map<OrderScope, OrderScope[]>();
   for (const { first, firstVerb, later, laterVerb, rule } of precedences) {
     if (rule === "optional-constraint" || rule === "ordered-clone") continue;
     if (activates(firstVerb) && activates(laterVerb)) append(prerequisites, later, first);

@@ -5,13 +5,13 @@ import { flat, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Subject } from "../compile/cluster.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
 
-export interface Scope {
+export interface OrderScope {
   /**
    * pool: the copies of a clone, or of a bundle's primitive. selection: the part of a resource that a constraint names.
    */
   readonly kind: "instance" | "group" | "pool" | "bundle" | "selection";
   readonly id: string;
-  readonly parts: readonly Scope[];
+  readonly parts: readonly OrderScope[];
   readonly instances: readonly Instance[];
   /** Its parts start one after another. */
   readonly ordered: boolean;
@@ -19,12 +19,12 @@ export interface Scope {
 
 export class Scopes {
   /** Every group, pool and bundle, each after its parts. */
-  readonly collections: Scope[] = [];
-  readonly #instances: readonly Scope[];
-  readonly #services = new Map<Service, Scope>();
+  readonly collections: OrderScope[] = [];
+  readonly #instances: readonly OrderScope[];
+  readonly #services = new Map<Service, OrderScope>();
   readonly #selectionOf = memoize(({ id, rows }: Subject) => this.#select(id, flat(rows)));
-  readonly #parents = new Map<Scope, Scope>();
-  readonly #pools = new Map<Instance, Scope>();
+  readonly #parents = new Map<OrderScope, OrderScope>();
+  readonly #pools = new Map<Instance, OrderScope>();
 
   constructor(cluster: Cluster) {
     this.#instances = cluster.instances.map((instance) => {
@@ -33,32 +33,32 @@ export class Scopes {
     for (const service of cluster.services) this.#services.set(service, this.#build(service));
   }
 
-  ofInstance({ index }: Instance): Scope {
+  ofInstance({ index }: Instance): OrderScope {
     const scope = this.#instances[index];
     assert(scope !== undefined, "the instance belongs to another cluster");
     return scope;
   }
 
-  ofSubject(subject: Subject): Scope {
+  ofSubject(subject: Subject): OrderScope {
     return (subject.whole ? this.#services.get(subject.service) : undefined) ?? this.#selectionOf(subject);
   }
 
   /** The group, pool or bundle that directly contains the scope. */
-  parentOf(scope: Scope): Scope | undefined {
+  parentOf(scope: OrderScope): OrderScope | undefined {
     return this.#parents.get(scope);
   }
 
-  poolOf(instance: Instance): Scope | undefined {
+  poolOf(instance: Instance): OrderScope | undefined {
     return this.#pools.get(instance);
   }
 
-  #select(id: string, instances: readonly Instance[]): Scope {
+  #select(id: string, instances: readonly Instance[]): OrderScope {
     const parts = instances.map((instance) => this.ofInstance(instance));
     const only = parts.length === 1 ? parts[0] : undefined;
     return only ?? { kind: "selection", id, parts, instances, ordered: false };
   }
 
-  #build({ id, definition, rows }: Service): Scope {
+  #build({ id, definition, rows }: Service): OrderScope {
     const instances = flatMap(rows, (row) => row.instances);
     const scopesOf = (members: readonly Instance[]) => members.map((member) => this.ofInstance(member));
 
@@ -84,8 +84,8 @@ export class Scopes {
     }
   }
 
-  #collect(kind: Scope["kind"], id: string, parts: readonly Scope[], ordered: boolean): Scope {
-    const scope: Scope = { kind, id, parts, instances: flatMap(parts, (part) => part.instances), ordered };
+  #collect(kind: OrderScope["kind"], id: string, parts: readonly OrderScope[], ordered: boolean): OrderScope {
+    const scope: OrderScope = { kind, id, parts, instances: flatMap(parts, (part) => part.instances), ordered };
     this.collections.push(scope);
 
     for (const part of parts) this.#parents.set(part, scope);

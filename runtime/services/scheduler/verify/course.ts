@@ -7,7 +7,7 @@ import type { GraphAction } from "../../transition.ts";
 import type { Cluster, Subject } from "../compile/cluster.ts";
 import type { Primitive, Role } from "../define/definitions.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
-import type { Precedence } from "./precedence.ts";
+import type { Reachability } from "./precedence.ts";
 
 /** What executors know by one id: an instance, or all the interchangeable copies of an anonymous clone. */
 export interface Unit {
@@ -63,7 +63,7 @@ export function isArrival({ operation }: Change): boolean {
 
 export class Course {
   readonly cluster: Cluster;
-  readonly precedence: Precedence;
+  readonly precedence: Reachability;
   /** The operations that change a role, in an order in which they can run. */
   readonly changes: Change[] = [];
   readonly #units = new Map<string, Unit>();
@@ -73,7 +73,7 @@ export class Course {
   /** The ids of the fences of each node. */
   readonly #fences = new Map<Node, number[]>();
 
-  constructor(cluster: Cluster, precedence: Precedence) {
+  constructor(cluster: Cluster, precedence: Reachability) {
     this.cluster = cluster;
     this.precedence = precedence;
     for (const instance of cluster.instances) this.#add(instance);

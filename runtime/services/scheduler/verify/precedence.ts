@@ -19,7 +19,7 @@ interface Side {
   end: number;
 }
 
-export class Precedence {
+export class Reachability {
   /** The actions that can run, each after its inputs. */
   readonly runnable: readonly Synapse[];
   /** The actions that would wait forever: those in a cycle or with a missing input, and all that waits for them. */

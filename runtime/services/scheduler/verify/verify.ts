@@ -17,7 +17,7 @@ import {
   touchedUnmanaged,
   unreachableNodes,
 } from "./permissions.ts";
-import { Precedence } from "./precedence.ts";
+import { Reachability } from "./precedence.ts";
 
 /** An action that fails several checks is reported for the first. */
 const CHECKS = [
@@ -57,7 +57,7 @@ export function verify(cluster: Cluster, graph: TransitionGraph): Verdict {
 
   // Each round removes a real action or an edge, so the loop ends.
   for (let { synapses } = graph; ; ) {
-    const precedence = new Precedence(synapses);
+    const precedence = new Reachability(synapses);
     const { runnable, stuck } = precedence;
     const verdict = { graph: synapses === graph.synapses ? graph : { ...graph, synapses }, violations, dropped };
     if (stuck.length === 0 && !synapses.some(({ action }) => changesRole(action))) return verdict;
@@ -113,7 +113,7 @@ function beginningOf(change: Change): Change {
 
 /** The offending actions and all that waits for them, up to an essential action. */
 function dependentsOf(
-  precedence: Precedence,
+  precedence: Reachability,
   violations: readonly Violation[],
   essential: ReadonlySet<number>,
 ): Map<number, Violation> {
@@ -132,7 +132,7 @@ function dependentsOf(
  * the order among the essential ones.
  */
 function without(
-  precedence: Precedence,
+  precedence: Reachability,
   synapses: readonly Synapse[],
   lost: ReadonlyMap<number, Violation>,
   essential: ReadonlySet<number>,

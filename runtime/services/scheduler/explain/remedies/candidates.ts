@@ -6,7 +6,7 @@ import * as constraints from "./constraint-proposals.ts";
 import { type Goal, isPromotable } from "./goal.ts";
 import { type Neighbour, neighboursOf } from "./neighbours.ts";
 import * as options from "./option-proposals.ts";
-import type { Candidate, Proposal, Subject } from "./proposal.ts";
+import type { Candidate, Proposal, RemedySubject } from "./proposal.ts";
 import * as state from "./state-proposals.ts";
 
 /**
@@ -15,7 +15,12 @@ import * as state from "./state-proposals.ts";
 type Audience = "itself" | "others" | "promotable others" | "all" | "connection";
 
 /** One kind of change. `weight` is its cost. Among changes of equal cost, the earlier entry wins. */
-type Entry = readonly [weight: number, audience: Audience, propose: (subject: Subject) => Proposal[], onlyFor?: Goal];
+type Entry = readonly [
+  weight: number,
+  audience: Audience,
+  propose: (subject: RemedySubject) => Proposal[],
+  onlyFor?: Goal,
+];
 
 /** Changes of cluster properties. Disabling fencing is never proposed. */
 const PROPERTIES: readonly Entry[] = [

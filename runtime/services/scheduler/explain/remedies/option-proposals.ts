@@ -9,7 +9,7 @@ import { deleteOption, type OptionTarget, readOption, setOption } from "../../..
 import { resourcePlaces, stepTo } from "../../../../model/edits/plan.ts";
 import { startEdits, stopEdits } from "../../../../model/edits/resource.ts";
 import { isTrue } from "../../../../model/values/text.ts";
-import { type Proposal, propose, type Subject } from "./proposal.ts";
+import { type Proposal, propose, type RemedySubject } from "./proposal.ts";
 
 /** Meta attributes that can keep a resource off a node, or pin it to another. */
 const BLOCKING = ["is-managed", "maintenance", "clone-max", "clone-node-max", "resource-stickiness", "multiple-active"];
@@ -20,7 +20,7 @@ interface Layer extends OptionTarget {
 }
 
 /** The layers of the resources `ids`: by default, the resource and its ancestors. */
-function layersOf({ cib, place }: Subject, ids = [place.element, ...place.parents].map(idOf)): Layer[] {
+function layersOf({ cib, place }: RemedySubject, ids = [place.element, ...place.parents].map(idOf)): Layer[] {
   return ids.flatMap((id) => {
     const layer = resourcePlaces(cib).get(id);
     return layer === undefined ? [] : { id, ...metaTarget(layer) };
@@ -32,7 +32,7 @@ function deleteMeta(layer: Layer, option: string): Proposal[] {
   return propose(deleteOption(layer, option), text, ["resource", "update", layer.id, "--meta", `${option}=`]);
 }
 
-export function stop({ cib, id }: Subject): Proposal[] {
+export function stop({ cib, id }: RemedySubject): Proposal[] {
   return propose(stopEdits(cib, id), `stop ${id} (target-role)`, ["resource", "stop", id]);
 }
 
@@ -45,7 +45,7 @@ function start(cib: Element, layer: Layer): Proposal[] {
 }
 
 /** Lifts each meta attribute that stops or pins the resource. An unmanaged member pins it too. */
-export function release(subject: Subject): Proposal[] {
+export function release(subject: RemedySubject): Proposal[] {
   const members = subject.ids.slice(subject.ids.indexOf(subject.id) + 1);
   const lift = (layer: Layer, options: readonly string[]) => options.flatMap((option) => deleteMeta(layer, option));
   return [
@@ -54,7 +54,7 @@ export function release(subject: Subject): Proposal[] {
   ];
 }
 
-export function allowPromotion(subject: Subject): Proposal[] {
+export function allowPromotion(subject: RemedySubject): Proposal[] {
   return layersOf(subject)
     .filter((layer) => !/^(started|promoted)$/i.test(readOption(layer, "target-role") ?? "started"))
     .flatMap((layer) => deleteMeta(layer, "target-role"));
@@ -81,7 +81,7 @@ function raiseInBundle({ id, owner, path }: Layer, option: string, oldName = opt
   return propose([{ edit: "set", path: [...path, stepTo(engine)], attributes: { [name]: `${more}` } }], text);
 }
 
-export function moreInstances(subject: Subject): Proposal[] {
+export function moreInstances(subject: RemedySubject): Proposal[] {
   const proposals = layersOf(subject).flatMap((layer) => [
     ...raiseInBundle(layer, "replicas"),
     ...(readOption(layer, "clone-max") === undefined ? [] : raiseInClone(subject.cib, layer, "clone-max")),
@@ -95,7 +95,7 @@ export function moreInstances(subject: Subject): Proposal[] {
  * Proposes to allow one promoted instance. Only a limit of 0 is raised: a second primary corrupts the data of most
  * services.
  */
-export function firstPromoted(subject: Subject): Proposal[] {
+export function firstPromoted(subject: RemedySubject): Proposal[] {
   return layersOf(subject).flatMap((layer) => [
     ...raiseInBundle(layer, "promoted-max", "masters", 1),
     ...raiseInClone(subject.cib, layer, "promoted-max", "master-max", 1),
@@ -103,7 +103,7 @@ export function firstPromoted(subject: Subject): Proposal[] {
   ]);
 }
 
-export function deleteDefaults({ cib }: Subject): Proposal[] {
+export function deleteDefaults({ cib }: RemedySubject): Proposal[] {
   const defaults = defaultsTarget(cib);
   return ["target-role", ...BLOCKING].flatMap((option) => {
     const text = `delete the default ${option}=${readOption(defaults, option)} of all resources`;
@@ -111,7 +111,7 @@ export function deleteDefaults({ cib }: Subject): Proposal[] {
   });
 }
 
-export function deleteProperties(...names: readonly string[]): (subject: Subject) => Proposal[] {
+export function deleteProperties(...names: readonly string[]): (subject: RemedySubject) => Proposal[] {
   return ({ cib }) =>
     names.flatMap((name) =>
       propose(propertyEdits(cib, name, undefined, true), `delete the property ${name}`, ["property", "delete", name]),
@@ -126,7 +126,7 @@ function utilizationIn(part: Element | undefined): { readonly name: string; read
 }
 
 /** Raises the node's capacity by what the resource and its neighbours need. */
-export function moreCapacity({ cib, node, neighbours }: Subject): Proposal[] {
+export function moreCapacity({ cib, node, neighbours }: RemedySubject): Proposal[] {
   const needs = neighbours.flatMap(({ place }) => utilizationIn(place.element));
   return [...groupBy(needs, ({ name }) => name)].flatMap(([name, uses]) => {
     const now = utilizationIn(node.element).find((capacity) => capacity.name === name)?.amount ?? 0;

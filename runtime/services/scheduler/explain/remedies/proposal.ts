@@ -35,7 +35,7 @@ export interface Candidate extends Proposal {
 }
 
 /** The resource and the node for which a change is proposed. */
-export interface Subject extends Neighbour {
+export interface RemedySubject extends Neighbour {
   readonly cib: Element;
   readonly node: AnyNode;
   /** The resource that was asked about, and all that can affect it. */

@@ -8,7 +8,7 @@ import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../../model/e
 import { stepTo } from "../../../../model/edits/plan.ts";
 import { ENTRY, recordedResult } from "../../../../model/history/entries.ts";
 import { isLocked } from "../../../../model/records/shutdown-lock.ts";
-import { type Proposal, propose, type Subject } from "./proposal.ts";
+import { type Proposal, propose, type RemedySubject } from "./proposal.ts";
 
 /** Bounds the failed resources considered as the cause of an on-fail=standby. */
 const MAX_FAILED = 4;
@@ -30,7 +30,7 @@ function below(parent: Located | undefined, [name, ...rest]: readonly string[]):
   return childrenNamed(parent, name).flatMap((one) => below({ path: [...parent.path, stepTo(one)], ...one }, rest));
 }
 
-function ofNode({ cib, node }: Subject, section = STATES): Located | undefined {
+function ofNode({ cib, node }: RemedySubject, section = STATES): Located | undefined {
   return below({ path: [], ...cib }, section).find(({ attributes }) => attributes["id"] === node.id);
 }
 
@@ -46,12 +46,12 @@ function isFailure(entry: Element): boolean {
   return !isPlainState(recordedResult(entry) ?? OCF.ok);
 }
 
-function failCounts({ primitives }: Subject, state: Located | undefined): Located[] {
+function failCounts({ primitives }: RemedySubject, state: Located | undefined): Located[] {
   const resourceOf = ({ attributes: { name = "" } }: Element) => /^fail-count-([^#]+)/.exec(name)?.[1];
   return below(state, TRANSIENT_PAIRS).filter((pair) => isOf(primitives, resourceOf(pair)));
 }
 
-function histories({ primitives }: Subject, state: Located | undefined): Located[] {
+function histories({ primitives }: RemedySubject, state: Located | undefined): Located[] {
   return below(state, HISTORIES).filter(({ attributes }) => isOf(primitives, attributes["id"]));
 }
 
@@ -60,14 +60,14 @@ function cleanup(edits: readonly CibEdit[], text: string, id: string, node: stri
   return proposals.map((proposal) => ({ ...proposal, cleansUp: node }));
 }
 
-export function clearFailCount(subject: Subject): Proposal[] {
+export function clearFailCount(subject: RemedySubject): Proposal[] {
   const { id, node } = subject;
   const edits = failCounts(subject, ofNode(subject)).map(deletion);
   return cleanup(edits, `clear the fail-count of ${id} on ${node.name}`, id, node.name);
 }
 
 /** A hard failure remains in the history. The same cleanup also clears its fail-count. */
-export function clearHistory(subject: Subject): Proposal[] {
+export function clearHistory(subject: RemedySubject): Proposal[] {
   const { id, node } = subject;
   const text = `correct what failed on ${node.name}, then clear the history of ${id} there`;
   const state = ofNode(subject);
@@ -78,7 +78,7 @@ export function clearHistory(subject: Subject): Proposal[] {
 }
 
 /** Another resource's failure with on-fail=standby bans the node for as long as it is in the history. */
-export function clearUnrelatedFailures(subject: Subject): Proposal[] {
+export function clearUnrelatedFailures(subject: RemedySubject): Proposal[] {
   const { name } = subject.node;
   const related = subject.neighbours.flatMap(({ primitives }) => primitives);
   const proposals = below(ofNode(subject), HISTORIES).flatMap((history) => {
@@ -90,7 +90,7 @@ export function clearUnrelatedFailures(subject: Subject): Proposal[] {
 }
 
 /** A failed stop blocks the resource, on whichever node it happened. It probably still runs there. */
-export function clearFailedStops(subject: Subject): Proposal[] {
+export function clearFailedStops(subject: RemedySubject): Proposal[] {
   const isFailedStop = (entry: Element) => entry.attributes["operation"] === "stop" && isFailure(entry);
   const running = { operation: "monitor", "rc-code": `${OCF.ok}` };
 
@@ -107,7 +107,7 @@ export function clearFailedStops(subject: Subject): Proposal[] {
   });
 }
 
-export function releaseShutdownLock(subject: Subject): Proposal[] {
+export function releaseShutdownLock(subject: RemedySubject): Proposal[] {
   return below({ path: [], ...subject.cib }, STATES).flatMap((state) => {
     const { id = "", uname = id } = state.attributes;
     const edits = histories(subject, state).filter(isLocked).map(deletion);
@@ -115,7 +115,7 @@ export function releaseShutdownLock(subject: Subject): Proposal[] {
   });
 }
 
-export function standby({ cib, node: { name } }: Subject): Proposal[] {
+export function standby({ cib, node: { name } }: RemedySubject): Proposal[] {
   return propose(standbyEdits(cib, name), `put ${name} in standby`, ["standby", name]);
 }
 
@@ -128,7 +128,7 @@ function isUpgradeMaintenance(state: Element | undefined, { attributes }: Elemen
 }
 
 /** Ends standby and maintenance, and deletes health attributes. */
-export function makeAvailable(subject: Subject): Proposal[] {
+export function makeAvailable(subject: RemedySubject): Proposal[] {
   const { cib } = subject;
   const node = subject.node.name;
   const state = ofNode(subject);
@@ -156,7 +156,7 @@ export function makeAvailable(subject: Subject): Proposal[] {
 }
 
 /** Brings back a node that is offline or shutting down. */
-export function join(subject: Subject): Proposal[] {
+export function join(subject: RemedySubject): Proposal[] {
   const { id, name, element: entry } = subject.node;
   // A remote node is online when its connection runs.
   if (entry === undefined || entry.attributes["type"] === "remote") return [];

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { TransitionRun } from "../../../../../runtime/services/controller/transition/run.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
-import { Precedence } from "../../../../../runtime/services/scheduler/verify/precedence.ts";
+import { Reachability } from "../../../../../runtime/services/scheduler/verify/precedence.ts";
 import type { GraphAction, TransitionGraph } from "../../../../../runtime/services/transition.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
@@ -81,5 +81,5 @@ test("a container stops for a move only when the other replicas are probed on it
 
   const [stop] = actionsOf(graph, "stop");
   const probe = actionsOf(graph, "monitor").find(({ operationKey }) => operationKey === "apps-docker-1_monitor_0");
-  assert.ok(stop && probe && new Precedence(graph.synapses).precedes(probe.id, stop.id));
+  assert.ok(stop && probe && new Reachability(graph.synapses).precedes(probe.id, stop.id));
 });

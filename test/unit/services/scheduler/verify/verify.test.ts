@@ -12,7 +12,7 @@ import { order } from "../../../../../runtime/services/scheduler/order/order.ts"
 import { place } from "../../../../../runtime/services/scheduler/place/place.ts";
 import { readCluster } from "../../../../../runtime/services/scheduler/read.ts";
 import { deriveSteps } from "../../../../../runtime/services/scheduler/steps/steps.ts";
-import { Precedence } from "../../../../../runtime/services/scheduler/verify/precedence.ts";
+import { Reachability } from "../../../../../runtime/services/scheduler/verify/precedence.ts";
 import { verify } from "../../../../../runtime/services/scheduler/verify/verify.ts";
 import type { Synapse, TransitionGraph } from "../../../../../runtime/services/transition.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
@@ -49,7 +49,7 @@ function verdictOn(lines: string, bug: Bug) {
   const { graph, tasks } = planned(lines, bug);
   const verdict = verify(read(truth), graph);
   assert.deepEqual(verify(read(truth), verdict.graph).violations, [], "what is left is safe");
-  assert.deepEqual(new Precedence(verdict.graph.synapses).stuck, [], "what is left can finish");
+  assert.deepEqual(new Reachability(verdict.graph.synapses).stuck, [], "what is left can finish");
   return { ...verdict, tasks };
 }
 
@@ -231,7 +231,7 @@ location mail on n2 100`;
 
   assert.deepEqual(operationsOf(graph), ["stop a n1", "stop b n1"]);
   const idOf = (name: string) => find(graph.synapses, name).action.id;
-  assert.ok(new Precedence(graph.synapses).precedes(idOf("stop b n1"), idOf("stop a n1")));
+  assert.ok(new Reachability(graph.synapses).precedes(idOf("stop b n1"), idOf("stop a n1")));
 });
 
 test("the stops for a lost quorum stay, whatever is wrong with them", () => {
