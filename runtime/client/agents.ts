@@ -132,6 +132,7 @@ async function pluginNamed(
       throw missing(didYouMean(name, names));
     });
 
+  // A plugin with a problem still has verbs if an earlier version of it runs.
   const found = plugins.find((plugin) => plugin.problem === undefined || plugin.verbs.length > 0);
   if (found !== undefined) return found;
   const problem = plugins[0]?.problem;

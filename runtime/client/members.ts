@@ -51,6 +51,7 @@ export async function replaceMember(
   node: string,
   { forMs, acceptsLoss }: { readonly forMs: number; readonly acceptsLoss: boolean },
 ): Promise<ApiResult<"member-replace">> {
+  // If the cluster cannot commit changes without the node, `acceptsLoss` lets it go on first.
   const isAbsent = async () => (await listMembers(session)).some(({ name, here }) => name === node && !here);
   if (acceptsLoss && (await queryReport(session)).standing?.primary === false && (await isAbsent()))
     await acceptLoss(session);

@@ -35,8 +35,8 @@ export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPrev
 }
 
 /**
- * The review of a change that follows the step `first`. The change is planned again, from the state that the step
- * leaves.
+ * The review of a change that follows the step `first`, such as the stop before a deletion. `alone` is its review as if
+ * it had no step. The change is planned again, from the state that the step leaves.
  */
 export async function reviewAfterStep(
   first: ReviewedPreview,

@@ -1,4 +1,8 @@
 // A configuration change that can be previewed and applied. It is computed from the current CIB each time.
+//
+// A draft is the edits of a change with the results of their checks. A preview adds the scheduler's plan, and a review
+// adds the risks (types.ts). A commit is refused as `stale` if the configuration has changed since the draft was
+// computed.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Format } from "../../advice/checks/configuration/list.ts";
@@ -107,6 +111,7 @@ export class Change {
 
   /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
   draft(): Promise<Draft> {
+    // Only a change that is tied to one CIB (`base`) can reuse its draft.
     if (this.#draft === undefined || this.#spec.base === undefined)
       this.#draft = this.#compute().then((draft) => this.#withFindings(draft));
     return this.#draft;
@@ -289,6 +294,8 @@ export class Change {
     for (let attempt = 1; ; attempt += 1) {
       const draft = await this.draft();
       await check?.(draft);
+      // Whose concurrent changes to other elements do not make the draft stale. With `check`, an operator's change must
+      // always do so, or the commit could differ from what was checked.
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
       const send = draft.edits.length === 0 ? confirmUnchanged : commitChecked;
       const outcome = await send(this.#session, draft, { ...options, force, tolerates });

@@ -1,4 +1,8 @@
 // Sends edits to the coordinator, with the retries that are safe.
+//
+// The coordinator refuses edits as `stale` if the configuration has changed since they were computed. If only agents or
+// the cluster itself have written, the edits are sent again from here. After an operator's change, change.ts computes
+// new ones. The cluster's records are the entries that it maintains in the configuration itself.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

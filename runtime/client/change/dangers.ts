@@ -116,10 +116,10 @@ async function futileStops({ before, after }: CibPair): Promise<Problem[]> {
 
   const { planChange } = await import("./plan.ts");
   const stops = planChange(before, after).actions.filter(({ kind, blocked }) => !blocked && kind !== "start");
-  const blind = degradations(clusterStatus(before).resources).filter(
+  const unstoppable = degradations(clusterStatus(before).resources).filter(
     ({ reason, isAssumed }) => isAssumed || isUncallable(reason),
   );
-  return blind
+  return unstoppable
     .filter(({ resource, node }) =>
       stops.some(({ subject, nodes }) => baseId(subject) === baseId(resource) && nodes.includes(node)),
     )

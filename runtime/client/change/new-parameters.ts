@@ -52,6 +52,10 @@ function redefinedIn({ before, after }: CibPair, moment: Moment): ConfiguredReso
   });
 }
 
+/**
+ * Chooses a node for the check of each resource: `observedHost`, or else `readyStandby`. A resource is skipped if it
+ * has neither, or if its start operation has parameters of its own, which a preflight does not get.
+ */
 function trialsOf({ before, after }: CibPair, redefined: readonly ConfiguredResource[], moment: Moment): Trial[] {
   const hosts = allNodes(before).map(({ name }) => ({ name, presences: presencesIn(findNodeState(before, name)) }));
 
@@ -119,6 +123,8 @@ async function failureOf(connection: Connection, cib: Element, trial: Trial, mom
   const { resource, node, isBesideSuppliers } = trial;
   const primitives = primitivesById(configurationAt(cib, moment));
   const suppliers = [...prerequisitesOf(cib, resource.id)].flatMap((id) => primitives.get(id) ?? []);
+  // Suppliers are the resources that this one depends on. On a standby they do not run, so a failure does not count if
+  // one of them could supply what is missing, such as a file system (`qualified`).
   const absent = isBesideSuppliers ? [] : suppliers.map((supplier) => definitionOn(cib, supplier, node, moment));
   const { state, reason } = qualified(finding, absent);
   return state === "not-ready" ? reason : undefined;

@@ -41,7 +41,10 @@ export function settledCib(cib: Element): Element {
   return runTransition(cib, scheduleNow(cib).graph, { ...options, ...rules }).cib;
 }
 
-/** The plan for `after`, as the next version of `before`. */
+/**
+ * The plan for `after`, as the next version of `before`. It anticipates the coordinator, which first clears the
+ * failures that the change corrects, and drops the histories that have ended with a member's process.
+ */
 export function scheduleChanged(before: Element, after: Element): Schedule {
   const version = versionOf(before);
   const cleared = correctedFailures(before, after, momentNow()).flatMap((failure) => clearingEdits(after, failure));
@@ -50,7 +53,10 @@ export function scheduleChanged(before: Element, after: Element): Schedule {
   return scheduleNow(withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
 }
 
-/** `next`, the plan for `after`, with the later steps of the rollouts that the change causes. */
+/**
+ * `next`, the plan for `after`, with the later steps of the rollouts that the change causes. A rollout replaces the
+ * containers of a bundle one at a time, so a single plan shows only its first step.
+ */
 export function withRollouts({ before, after }: CibPair, present: Schedule, next: Schedule): Schedule {
   const rollouts = causedRollouts({ ...present, cib: before }, { ...next, cib: after });
   const replacedAtOnce = rollouts.filter(({ state }) => state === "running").map(({ bundle }) => bundle);
@@ -58,6 +64,7 @@ export function withRollouts({ before, after }: CibPair, present: Schedule, next
   return { ...schedule(after, { ...scheduleOptionsAt(Date.now()), replacedAtOnce }), rollouts };
 }
 
+/** Splits the plan for `after` into the actions that the change causes, and those that `before` has too. */
 export function planChange(before: Element, after: Element): Plan {
   if (isPartialView(before))
     return { actions: [], alreadyPlanned: [], deferred: [], probesPending: false, isUnknown: true };

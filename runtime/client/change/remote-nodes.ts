@@ -33,6 +33,8 @@ export function formatHeld(held: LeftRunning): string {
  */
 export function checkRemoteNodes(before: Element, after: Element): Problem[] {
   const held = heldOnRemoteNodes(before);
+  // The cluster cannot stop a node's services if it does not know them (`isSeen`), or if they are unmanaged or out of
+  // reach.
   const isStuck = (name: string) => !isSeen(before, name) || held.some(({ node }) => node === name);
   const deletesStuck = [...remoteNodes(before).keys()].some((name) => !remoteNodes(after).has(name) && isStuck(name));
   const refusal = deletesStuck ? refusedDeletion(before, after) : undefined;

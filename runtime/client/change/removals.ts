@@ -20,8 +20,14 @@ const RISKS = {
 };
 
 /**
- * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such
- * option.
+ * Judges the running services that the cluster cannot stop now, and that the change removes, renames or unclones.
+ * Without `force`, it refuses:
+ * - a rename, because the service would later be stopped, and started again under its new id;
+ * - the unclone of a service that runs on several nodes, because all copies would keep running;
+ * - a removal on an offline node, because new resources cannot start until that node has stopped the service.
+ *
+ * A removal on an online node, and any forced change, only returns a warning. `force` is undefined if the operation has
+ * no such option.
  * @throws SystoleError `unmanaged`
  */
 export function checkRemovals(before: Element, after: Element, force: boolean | undefined): string[] {
@@ -31,20 +37,20 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
 
   const active = activeServices(before);
   const unstoppable = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
-  const heldWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
+  const unstoppableWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
     active.flatMap(({ node, offline, resources: all }) => {
       const resources = all.filter((id) => isMeant(id, offline) && isLeftOn(unstoppable, id, node));
       return resources.length === 0 ? [] : [{ node, offline, resources }];
     });
 
-  const renamed = heldWhere((id) => !next.has(id)).length === 0 ? new Set() : renamedIds(before, after);
+  const renamed = unstoppableWhere((id) => !next.has(id)).length === 0 ? new Set() : renamedIds(before, after);
   const isRemoved = (id: string): boolean => old.has(id) && !next.has(id);
   const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
   const runsTwice = (id: string): boolean => active.filter(({ resources }) => resources.includes(id)).length > 1;
 
   // Surplus: a former clone that still runs on several nodes.
   const isSurplus = (id: string) => isCloned(old, id) === true && isCloned(next, id) === false && runsTwice(id);
-  const dangerous = heldWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
+  const dangerous = unstoppableWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
 
   const riskOf = (services: readonly LeftRunning[]): string => {
     const ids = services.flatMap(({ resources }) => resources);
@@ -53,7 +59,7 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
 
   const [first] = dangerous;
   if (force || first === undefined) {
-    const all = heldWhere((id) => renamed.has(id) || isSurplus(id) || isRemoved(id));
+    const all = unstoppableWhere((id) => renamed.has(id) || isSurplus(id) || isRemoved(id));
     return all.length === 0 ? [] : [`Still running: ${leftRunningText(all)}. ${riskOf(all)}`];
   }
 

@@ -20,6 +20,7 @@ export async function planAfterStep(first: Preview, edit: Edit) {
   return { after: edited.cib, actions: planChange(between, edited.cib).actions };
 }
 
+/** Joins the preview of the step (`first`) with that of the change as if it had no step (`alone`). */
 export async function previewAfterStep(first: Preview, alone: Preview, edit: Edit): Promise<Preview> {
   if (first.edits.length === 0) return alone;
 

@@ -1,5 +1,8 @@
 // Finds the running services that a change sends to a node where they cannot start, or lack data or files, and
 // those that it stops or demotes where they would not start again.
+//
+// It relies on two checks whose results the nodes record in the CIB. A preflight tests whether a service could start on
+// a node. A survey lists the service's data paths and files there.
 
 import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
 import { distinct, type Problem } from "../../advice/problem.ts";
@@ -81,6 +84,11 @@ export async function recheckTargets(session: Session): Promise<void> {
   });
 }
 
+/**
+ * The problems of the starts, promotions and stops that the change adds to the plan. For a move, only the first that
+ * applies is reported: a failed preflight, a doubt whether the node can be fenced (`leaseDoubt`), or data that the node
+ * lacks.
+ */
 export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
   const data = await dataAtRisk(change, nodes);

@@ -74,7 +74,7 @@ export async function checkVetoes(
   const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
   const running = scheduleNow(before);
   const plans = { running, changed: withRollouts({ before, after }, running, scheduleNow(after)) };
-  const having = (verb: string) => promoted.filter(({ verbs }) => verbs.includes(verb));
+  const implementing = (verb: string) => promoted.filter(({ verbs }) => verbs.includes(verb));
 
   for (const primary of endangered) {
     const [switchover] = switchoversOf(before, plans, [primary], target);
@@ -85,8 +85,8 @@ export async function checkVetoes(
 
   // The stops come first, because an agent prepares for a switchover that it allows.
   const questions = [
-    ...replicaStopsOf(plans, having("vetoStop")).map(stopQuestion),
-    ...switchoversOf(before, plans, having("veto"), target).map((switchover) =>
+    ...replicaStopsOf(plans, implementing("vetoStop")).map(stopQuestion),
+    ...switchoversOf(before, plans, implementing("veto"), target).map((switchover) =>
       switchoverQuestion(switchover, options),
     ),
   ];

@@ -58,6 +58,7 @@ function grantedTickets({ tickets }: CarriedState): string[] {
  * file would not set, unless the `running` CIB has them already.
  */
 export function uncarriedProblems(file: Element, running?: Element): Diagnostic[] {
+  // Only Systole records the voters in a CIB, so such a file is not Pacemaker's.
   if (votersText(file) !== undefined) return [];
   const saved = carriedState(file);
   const present = running === undefined ? { tickets: [], attributes: [] } : carriedState(running);

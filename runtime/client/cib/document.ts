@@ -80,6 +80,7 @@ export async function replaceConfiguration(
   // for an empty cluster, which may take over the configuration of another cluster.
   const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;
   const origin = force || isEmpty || document.attributes["epoch"] === undefined ? version : versionOf(document);
+  // Undefined if the document is stale: see `withLaterAgentWrites`.
   const current = isSameConfiguration(origin, version)
     ? { cib: document, kept: [] }
     : await withLaterAgentWrites(session, document, cib);

@@ -54,7 +54,8 @@ async function readSince(connection: Connection, base: Base) {
 
 /**
  * The CIB at an earlier version (see `readSince`), if no operator has changed it since: there are only changes of
- * agents, and of the cluster's own records. Undefined otherwise, and where the history does not reach back to it.
+ * agents, and of the records that the cluster itself keeps in the configuration. Undefined otherwise, and where the
+ * history does not reach back to it.
  */
 export async function readUndisturbedBase(
   connection: Connection,

@@ -26,6 +26,7 @@ export async function verifyCib(cib: Element): Promise<ConfigurationDiagnostic[]
   if (tooLarge !== undefined) return [tooLarge];
 
   return [
+    // Rules are evaluated at the time of the file's last change, and the next plan is assumed to be made now.
     ...(await configurationDiagnostics(cib, lastWritten(cib), "all", Date.now())),
     ...capacityProblems(cib),
     ...(await unusable(cib)),

@@ -117,6 +117,7 @@ function inMode({ report, moment }: QuorumInput, request: ModeRequest): QuorumIn
   const quorum = quorumConfigOf(report, moment);
   const cib = cibInMode(request, { cib: report.cib, quorum, view: report.standing.view });
 
+  // The arbiter votes only if the nodes' votes add up to an even number.
   const votes = request.mode === "arbiter" && configuredVotes(quorum) % 2 === 0;
   const edit = arbiterEdit(cib, votes ? "planned" : undefined);
   const edited = applyEdits(cib, edit === undefined ? [] : [edit]);

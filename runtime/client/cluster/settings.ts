@@ -62,6 +62,7 @@ export interface Inheritance {
 
 /**
  * Adapts the inviter's file: its paths become `paths`, its addresses and devices become this machine's or the defaults.
+ * `settings` override the result.
  */
 export function inherit(invited: ConfigFile, paths: object, settings: readonly Setting[]): Inheritance {
   const isSet = (key: string) => settings.some(({ path }) => `${key}.`.startsWith(`${path.join(".")}.`));

@@ -1,4 +1,7 @@
 // Starts all services where they ran before a cluster stop, once the nodes are back.
+//
+// A cluster stop (stop.ts) leaves a property set in the CIB, the hold, which keeps the services stopped and notes where
+// they ran. This change removes it.
 
 import { cautions } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";

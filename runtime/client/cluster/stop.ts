@@ -1,4 +1,6 @@
 // Stops the whole cluster: first all services in their order, then all nodes.
+//
+// The first step writes the hold: a property set in the CIB that keeps the services stopped until start.ts removes it.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { applyEdits } from "../../kernel/cib/edits.ts";

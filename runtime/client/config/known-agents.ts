@@ -39,6 +39,7 @@ export async function knownAgents(
     const name = shortName(attributes);
     if (name === undefined || known.has(keyOf(attributes))) continue;
     const isDevice = attributes["class"] === "stonith";
+    // `true` is `force`: an agent that is not installed is no error.
     const agent = await (isDevice ? findDevice : findAgent)(connection, name, true, candidates);
     const { parameters } = agent;
     known.set(keyOf(attributes), { ...agent, ...(parameters && { parameters: withPasswordTypes(parameters) }) });

@@ -1,6 +1,9 @@
 // The plugins that a configuration file pins to a digest: what has to change in the plugin lock for them, and the pins
 // that an export writes. This module only bundles a plugin. To describe it, the node runs its code in the sandbox,
 // without permissions, and only if it has the pinned digest.
+//
+// The plugin lock is the list in the CIB of the plugins that were added to the cluster, with their digests and granted
+// permissions (grants).
 
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -98,6 +101,10 @@ function locatedError(error: unknown, place: string): unknown {
   return new SystoleError({ relayed: originalCode }, `${place}: ${message}`, { category, details });
 }
 
+/**
+ * The change for a pin whose code is installed; undefined if the grants stay. A pin without `without` keeps the present
+ * grants. Otherwise, and for an unapproved plugin, it grants all requested permissions but those.
+ */
 async function changeOfGrants(
   session: Session,
   { without }: Pin,
@@ -117,6 +124,7 @@ async function changeOfGrants(
   return { ...proposeGrants(cib, locked, grants), plugin };
 }
 
+/** The change for a pin whose digest is not installed: an update if the cluster has the plugin, or else an addition. */
 async function changeOfCode(session: Session, pin: Pin, cib: Element, file: string): Promise<PendingPin> {
   await requireUpgraded(session, "install a plugin with a configuration", FEATURES.pluginPins);
   const signed = await fetchPinned(pin, file);

@@ -40,7 +40,10 @@ export async function readConfigurationFile(file: string): Promise<ReadConfigura
   }
 }
 
-/** The JSON that the file evaluates to. */
+/**
+ * The JSON that the file evaluates to. `spec` has it as `text`, or deflated as `packed`. Otherwise `spec` has the
+ * `problem` and `stack` of an exception, which is thrown at its first position in the user's files.
+ */
 function textOf(spec: unknown, { placeOf }: BundledConfiguration): string {
   if (isRecord(spec) && typeof spec["text"] === "string") return spec["text"];
   if (isRecord(spec) && typeof spec["packed"] === "string")

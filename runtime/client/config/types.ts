@@ -29,6 +29,7 @@ export async function configurationTypes(connection: Connection): Promise<string
   const names = new Set(agentsBelow(cib).flatMap((attributes) => shortName(attributes) ?? []));
   const installed: NamedAgent[] = [];
   for (const name of [...names].filter((agent) => agent.startsWith("ocf:"))) {
+    // `true` is `force`: an agent that is not installed is no error.
     const { parameters } = await findAgent(connection, name, true);
     if (parameters !== undefined) installed.push({ name, summary: "", parameters });
   }

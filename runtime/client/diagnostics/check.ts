@@ -20,7 +20,8 @@ export interface StatusCheck {
 
 export async function checkStatus(connection: Connection): Promise<StatusCheck> {
   const first = await readStatus(connection, CHECK_TIMEOUT_MS);
-  // Wait for the assessment only if nothing else is wrong, because it can only turn OK into WARNING.
+  // The cluster's assessment of whether each service could fail over may lag behind a change. Wait for it only if
+  // nothing else is wrong, because it can only turn OK into WARNING.
   const status = problemsOf(first).length === 0 ? await withAssessment(connection, first) : first;
   const problems = problemsOf(status);
   if (problems[0]?.level === 2 || silentSlots(status).length === 0) return checkOf(status, problems);

@@ -96,6 +96,7 @@ function declarationEdits(cib: Element, id: string, name: string, path: string):
   const isDeclared = (resource: ConfiguredResource) => isAnyWithin([path], declaredPaths(resource, name));
   const primitives = primitivesIn(cib, id);
 
+  // A difference that is a fault, such as a missing file, can be ignored but not accepted.
   const fault = primitives.flatMap(differencesOf).find(({ severity }) => severity === "fault");
   if (name === COMPARE_ACCEPT && fault !== undefined) {
     const command = commandLine("compare", id, "--ignore", fault.path);

@@ -91,6 +91,7 @@ async function readIncidents(connection: Connection, fromEpochMs: number, toEpoc
   const { events, silent, sinceEpochMs } = await readHistory(connection, wantedEpochMs, toEpochMs);
   const record = await readRecordIfKept(connection, wantedEpochMs);
   const status = await readStatus(connection);
+  // Only a node of an older release omits `recordedBy`.
   if (events.some(({ recordedBy }) => recordedBy === undefined))
     refuseOlderNodes([status.localNode ?? "This node"], "show incidents", "Upgrade and restart the node first.");
 

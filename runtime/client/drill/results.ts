@@ -1,4 +1,7 @@
 // Records the results of a drill, and dismisses its failures.
+//
+// Each result has a basis: the definitions and the files of the service that were tested. See "Proofs" in
+// docs/internals/drill.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";

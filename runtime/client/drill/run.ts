@@ -1,6 +1,10 @@
 // Carries a drill out: moves the service from its node (its home) to each standby in turn, checks it there, and moves
 // it back. Each step is one move with an expiring constraint, which the cluster completes by itself, so a caller that
 // dies leaves nothing stopped.
+//
+// A standby is proven if the service has run there, and has answered its checks as it did before the drill (checks.ts).
+// The gap is the longest time without such an answer. The error code `held` means that the cluster has not carried a
+// move out. See docs/internals/drill.md.
 
 import { checkText } from "../../advice/forecast/readiness-evidence.ts";
 import { isBannedByFailure } from "../../advice/standbys/evidence.ts";
@@ -152,6 +156,13 @@ export class Run {
     if (step.outcome !== "proven") throw refused("held", step.cause ?? "");
   }
 
+  /**
+   * Moves the service to a node, and checks it there. The outcome is:
+   * - `skipped` if an obstacle or a veto has prevented the move;
+   * - `failed` if the cluster has failed the move, or the service does not answer as before;
+   * - `inconclusive` if the check could not run, or the move was disturbed from elsewhere;
+   * - `proven` otherwise.
+   */
   async #visit(node: string): Promise<DrillStep> {
     const { session, service, baseline, checkTimeoutMs } = this.#drill;
     const checker = this.#checkerOf(node, await this.#observe());
@@ -186,7 +197,7 @@ export class Run {
 
       // Blame the node only if the cluster has failed the move, nobody else has moved the service, and no other node
       // has failed.
-      const isAtFault = hasCode(error, "held") && this.#holds(cib) && this.#nodesWith("failed").length === 0;
+      const isAtFault = hasCode(error, "held") && this.#hasOwnConstraint(cib) && this.#nodesWith("failed").length === 0;
       return { node, outcome: isAtFault ? "failed" : "inconclusive", cause: causeOf(error) };
     }
   }
@@ -227,14 +238,18 @@ export class Run {
   }
 
   /**
-   * The edit of a move, after its checks. The coordinator refuses a change after another operator's change, so of two
-   * concurrent drills only one passes these checks.
+   * The edit of a move, after its checks. An abort, a patch, an unclean node or an unfit standby prevents a move to a
+   * standby, but not the return: only the scheduler's placement can prevent that. `still-working` makes `#move` try
+   * again.
+   *
+   * The coordinator refuses a change after another operator's change, so of two concurrent drills only one passes these
+   * checks.
    */
   #edit(now: Snapshot, node: string) {
     const { service } = this.#drill;
     const isFirst = this.#constraint === undefined;
     if (isFirst) requireUnmoved(now, service);
-    if (isFirst ? nodeOf(now, service.id) !== service.home : !this.#holds(now.cib))
+    if (isFirst ? nodeOf(now, service.id) !== service.home : !this.#hasOwnConstraint(now.cib))
       throw refused("stale", `"${service.id}" was moved or cleared meanwhile, so the drill leaves it alone.`);
 
     const isReturn = node === this.#destination;
@@ -281,7 +296,7 @@ export class Run {
       throw refused("held", `It keeps the service off ${home}. After the repair: systole resource clear ${id}`);
 
     const edit = (cib: Element) => {
-      const edits = this.#constraint && this.#holds(cib) ? [deleteConstraint(this.#constraint)] : [];
+      const edits = this.#constraint && this.#hasOwnConstraint(cib) ? [deleteConstraint(this.#constraint)] : [];
       return editPlan(edits, `The drill of "${id}" has ended.`);
     };
     await new Change(this.#drill.session, { edit }).apply();
@@ -323,7 +338,7 @@ export class Run {
   }
 
   /** Whether the drill's last constraint is still in place, unchanged. */
-  #holds(cib: Element): boolean {
+  #hasOwnConstraint(cib: Element): boolean {
     const present = this.#constraintIn(cib);
     return present !== undefined && this.#constraint !== undefined && sameElement(present, this.#constraint);
   }

@@ -36,10 +36,16 @@ export interface Service {
   readonly home: string;
 }
 
+/** The node of a resource's promoted role, or else of the resource. Undefined unless there is exactly one. */
 export function nodeOf({ status }: Snapshot, id: string): string | undefined {
   return soleHost(status, id);
 }
 
+/**
+ * The service around a resource. Its partners are the resources that a mandatory colocation ties to it, in either
+ * direction. A partner moves along if it runs, or is promoted, only on the home node. The move goes to a resource that
+ * follows no other, so that the rest follow it; a promoted one is preferred.
+ */
 export function serviceOf(now: Snapshot, name: string): Service {
   const { element, parents, isFenceDevice } = orThrow(findResource(now.cib, name));
   const named = idOf(parents[0] ?? element);
@@ -86,6 +92,7 @@ function primitivesOfPart(now: Snapshot, part: string): string[] {
   return configured.has(part) ? [part] : [...configured.keys()].filter((id) => now.primitiveOf(id) === part);
 }
 
+/** Whether colocation makes the resource `id` run where `other` does. */
 function follows(now: Snapshot, id: string, other: string): boolean {
   const anchors = now.partsOf([id]).flatMap((part) => [...prerequisitesOf(now.cib, part, "anchors")]);
   return now.partsOf([other]).some((part) => anchors.includes(part));

@@ -50,8 +50,9 @@ export async function quorumInputOf(
 }
 
 /**
- * Infers the quorum rules of a two-node cluster from a node that does not report them. At feature level 5, only the
- * problem `two-nodes` reveals them. A node of a lower level, whose hello has no level, never reports that problem.
+ * Infers the quorum rules of a two-node cluster from a node that does not report them. At feature level 5, only its
+ * check of the configuration reveals them: it reports the problem `two-nodes` unless the two-node mode is on. A node of
+ * a lower level, whose hello has no level, never reports that problem, so nothing is inferred.
  */
 async function rulesOfOlderNode(
   connection: Connection,

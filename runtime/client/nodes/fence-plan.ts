@@ -30,6 +30,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
     unfenceable,
     connection: link,
   } = (await readStatus(connection)).nodes.find((entry) => entry.name === node) ?? {};
+  // A node that is down or not connected has no loss to predict. Only remote and guest nodes have a `link`.
   if (state === "offline" || state === "unclean" || (link !== undefined && state === "pending")) {
     const risks =
       unfenceable === undefined ? [] : [{ code: "unfenceable", text: `${node} cannot be fenced. ${unfenceable}` }];

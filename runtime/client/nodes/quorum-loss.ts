@@ -1,4 +1,6 @@
 // Predicts whether the other nodes lose quorum when the connected node stops, and what that does to their services.
+//
+// It is for `stop --keep-services`, where the node's own services keep running, unmanaged.
 
 import { membersOf, type NamedNode, startsAlone, survivorsOf } from "../../advice/forecast/survivors.ts";
 import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
@@ -38,7 +40,7 @@ export async function checkQuorumLoss(
   const loss = `Without ${gone}, quorum is lost${where} (${outlook.votes} of ${outlook.expectedVotes} votes)${condition}.`;
   // Count the services of the other stopping nodes too: such a node may yet withdraw its announcement.
   const stoppingNames = stopping.map(({ name }) => name);
-  const lines = await interruptions(withKeeping(cib, stoppingNames, false), node.name);
+  const lines = await interruptions(withKeepServices(cib, stoppingNames, false), node.name);
 
   if (lines.length === 0) return [`${loss} Nothing is started or recovered until it is back.`, ...onReturn];
   const text = `${loss} Services there then stop (no-quorum-policy):`;
@@ -62,9 +64,9 @@ function namesOf(nodes: readonly NamedNode[]): string {
 function returnWarnings(cib: Element, node: string): string[] {
   const { noQuorumPolicy } = propertiesOf(cib, momentNow());
   if (noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore") return [];
-  const kept = leftRunning(withKeeping(cib, [node], true));
+  const kept = leftRunning(withKeepServices(cib, [node], true));
   const keepingNodes = kept.map((left) => left.node);
-  const unmanaged = leftRunning(withKeeping(cib, keepingNodes, false));
+  const unmanaged = leftRunning(withKeepServices(cib, keepingNodes, false));
   if (kept.every((entry) => entry.resources.every((id) => isLeftOn(unmanaged, id, entry.node)))) return [];
   return [
     `A node that returns without quorum stops the services that it has kept (no-quorum-policy), so start the stopped nodes together. To prevent this, run "systole maintenance on" before you stop so many nodes.`,
@@ -75,7 +77,7 @@ function returnWarnings(cib: Element, node: string): string[] {
  * Sets or removes the transient `maintenance` attribute, by which a node announces that it keeps its services running.
  * It is removed rather than set to "false", which would override the node's permanent maintenance.
  */
-function withKeeping(cib: Element, nodes: readonly string[], isKeeping: boolean): Element {
+function withKeepServices(cib: Element, nodes: readonly string[], isKeeping: boolean): Element {
   const without = (part: Element): Element =>
     withChildren(part, part.children.filter(({ attributes }) => attributes["name"] !== "maintenance").map(without));
   const edit = (state: Element) => (isKeeping ? withTransientAttribute(state, "maintenance", "true") : without(state));
@@ -87,6 +89,6 @@ async function interruptions(cib: Element, node: string): Promise<readonly strin
   // Imported on demand, because the scheduler is large.
   const { disruptions } = await import("../change/plan.ts");
   const { plannedLines } = await import("../../formats/simulate/report.ts");
-  const kept = withKeeping(cib, [node], true);
+  const kept = withKeepServices(cib, [node], true);
   return plannedLines(disruptions(kept, withAttributes(kept, { "have-quorum": "0" })));
 }

@@ -1,5 +1,8 @@
 // Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O. An obstacle is
 // temporary if waiting may remove it, and final otherwise.
+//
+// To drain a node is to put it in standby, so that its services move away. turn.ts calls these checks in the order of a
+// patch: `drainObstacle`, `drainedObstacle`, `preflightObstacle`, `returnObstacle`. See docs/internals/patching.md.
 
 import type { QuorumInput } from "../../advice/forecast/survivors.ts";
 import { blocks, type Problem, problemLine } from "../../advice/problem.ts";
@@ -111,16 +114,22 @@ export function configurationObstacle({ now, node, moment }: State): Obstacle | 
   const [fault] = restartFaults(now.cib, moment, [node], servicesOn(now, node));
   if (fault !== undefined) return final(faultProblem(fault));
 
+  // One test for each other node: whether a resource may run there. "lasting" ignores the bans that may end by
+  // themselves, and those of moves.
   const others = now.status.nodes.flatMap(({ name }) =>
     name === node ? [] : runnableOn(now.cib, name, moment, "lasting"),
   );
-  const pinned = servicesOn(now, node).find((id) => {
+  const confined = servicesOn(now, node).find((id) => {
     const resource = now.configured(id);
     return resource !== undefined && !now.primitives.get(id)?.disabled && !others.some((mayRun) => mayRun(resource));
   });
-  if (pinned === undefined) return undefined;
+  if (confined === undefined) return undefined;
   return final(
-    problem("node-needed", `${pinned} may run only on ${node}. Allow it on another node, or stop it first.`, pinned),
+    problem(
+      "node-needed",
+      `${confined} may run only on ${node}. Allow it on another node, or stop it first.`,
+      confined,
+    ),
   );
 }
 
@@ -135,7 +144,7 @@ export function workObstacle({ report, now }: State): Obstacle | undefined {
 }
 
 /** Whether all other nodes are in service, without failures or moves. If so, waiting will not remove an obstacle. */
-function isWhole({ now: { status }, node }: State): boolean {
+function areOthersInService({ now: { status }, node }: State): boolean {
   const others = status.nodes.filter(({ name, kind }) => name !== node && kind !== "ping");
   return (
     others.every(({ state, standby, maintenance }) => state === "online" && !standby && !maintenance) &&
@@ -155,13 +164,14 @@ function absenceObstacle(state: State, services: readonly string[]): Obstacle | 
     return temporary(problem("node-needed", "No other node is online."));
 
   const danger = departureDangers(state, node).find(blocks("patch"));
+  // With an arbiter or a quorum device, a missing vote may yet arrive, so a loss of quorum is never final.
   const mayGainVote = report.arbiter !== undefined || backendVotes?.device !== undefined;
   if (danger !== undefined) {
     const absent = report.nodes.filter(({ id }) => !members.some((member) => member.id === id));
     const text = [...absent.map(({ name }) => `${name} is offline.`), problemLine(danger)].join(" ");
     return {
       problem: { ...danger, message: text },
-      isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote),
+      isFinal: areOthersInService(state) && !(danger.code === "quorum-lost" && mayGainVote),
     };
   }
 
@@ -174,7 +184,7 @@ function absenceObstacle(state: State, services: readonly string[]): Obstacle | 
   });
   if (stalled === undefined) return undefined;
   const text = `Without ${node}, too few replicas of ${stalled} would confirm writes. Add a replica, or require fewer.`;
-  return { problem: problem("node-needed", text, stalled), isFinal: isWhole(state) };
+  return { problem: problem("node-needed", text, stalled), isFinal: areOthersInService(state) };
 }
 
 function neededReplicas(now: Snapshot, id: string): number {
@@ -183,6 +193,9 @@ function neededReplicas(now: Snapshot, id: string): number {
   return reportedFailover(report)?.writeQuorum?.count ?? 0;
 }
 
+/**
+ * Plans the node's standby, and finds a service that would not move or start, or a node that would lose its fencing.
+ */
 async function moveObstacle(state: State): Promise<Obstacle | undefined> {
   const { now, node } = state;
   const edited = applyEdits(now.cib, orThrow(standbyEdits(now.cib, node)).edits);
@@ -194,7 +207,7 @@ async function moveObstacle(state: State): Promise<Obstacle | undefined> {
     ({ code, subjects }) => code === "fencing-lost" || subjects.some((id) => services.includes(id)),
   );
   // A missing candidate for promotion is temporary: a replica gets its promotion score some time after its start.
-  const isFinal = isWhole(state) && !risks.some(({ code }) => code === "not-promoted");
+  const isFinal = areOthersInService(state) && !risks.some(({ code }) => code === "not-promoted");
   const found = risks.map(riskProblem).find(blocks("patch")) ?? (await unreadyTargets(change)).find(blocks("patch"));
   return found && { problem: { ...found, message: `Without ${node}, ${problemLine(found)}` }, isFinal };
 }

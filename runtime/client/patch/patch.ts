@@ -1,4 +1,8 @@
 // Patches the node on this machine without an outage, in turn with the other nodes. See docs/operate/patch.md.
+//
+// One node at a time has the turn (turn.ts). It is drained (put in standby), runs the operator's command, may reboot,
+// and returns to service. A run that fails while it waits, or is interrupted before the command, withdraws, so the
+// other nodes go on. Any other failure halts the patching: the node keeps the turn until an operator aborts it.
 
 import { randomUUID } from "node:crypto";
 import { FEATURES } from "../../kernel/release.ts";

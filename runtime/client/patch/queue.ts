@@ -18,7 +18,11 @@ export interface Waiter {
   readonly readyMs: number;
 }
 
-/** The node that should go before this one. `loads`: what the drain of each online member would interrupt. */
+/**
+ * The node that should go before this one, if any. Less loaded nodes go first. This node waits for such a node up to
+ * PASS_OVER_MS if that is in the queue, and up to GATHER_MS if it has yet to join. Without these limits, a node that is
+ * never patched would hold up the others. `loads`: what the drain of each online member would interrupt.
+ */
 export function predecessorOf(
   { waiting }: PatchRecord,
   { node, waitedMs, readyMs }: Waiter,

@@ -30,9 +30,11 @@ export function readRecord(cib: Element): PatchRecord {
 export async function writeRecord(session: Session, cib: Element, record: PatchRecord, why: string): Promise<void> {
   const value = record.turn === undefined && record.waiting.length === 0 ? undefined : JSON.stringify(record);
   const isUnchanged = value === recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"];
+  // CONFIRMATION is an edit without effect. It makes the coordinator check quorum and the version all the same.
   const edits = isUnchanged ? CONFIRMATION : [clusterRecordEdit(cib, PATCH_PROPERTY, value)];
 
   const change = { id: randomUUID(), edits, base: versionOf(cib), who: session.who, why };
+  // `true` is `force`: it skips the node's check of agents and parameters.
   const params = changeParams(session.hello, change, true);
   const outcome = await session.call("cib-change", params, { timeoutMs: QUERY_TIMEOUT_MS });
   if (outcome.outcome !== "done") throw commitError(outcome);

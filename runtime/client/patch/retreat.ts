@@ -1,5 +1,8 @@
 // Brings back the services that have failed where a drain has sent them. The cluster would keep restarting them there,
 // and never demotes a healthy primary for that reason.
+//
+// The drain is the standby that moves a node's services away before it is patched (turn.ts). A service is moved back as
+// a drill moves it, with an expiring constraint (drill/service.ts).
 
 import { problem } from "../../advice/table.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";

@@ -1,5 +1,9 @@
 // The steps of one node's turn to be patched: queue, drain, run the command, and return to service. Each step verifies
 // first that this run still has the turn.
+//
+// Only one node has the turn at a time. The record, a cluster property, names that node and the waiting ones
+// (record.ts). To drain a node is to put it in standby. A failure halts the patching: the node keeps the turn, so no
+// other node begins. See docs/internals/patching.md.
 
 import assert from "node:assert/strict";
 import { problem } from "../../advice/table.ts";
@@ -74,6 +78,10 @@ export class Turn {
     return this.#claim;
   }
 
+  /**
+   * Writes the record, and notes the claim first, so that a write with an unknown outcome is withdrawn later. A refusal
+   * restores the earlier claim.
+   */
   async #write(claim: Claim, ...write: Parameters<typeof writeRecord>): Promise<void> {
     const before = this.#claim;
     this.#claim = before === "turn" ? before : claim;
@@ -153,6 +161,7 @@ export class Turn {
     }
   }
 
+  /** Waits until the services have moved, and then watches them for PROBATION_MS. Throws if one of them fails. */
   async drain(drain: Applied): Promise<void> {
     const { signal, onProgress } = this.#link.options;
     onProgress?.({ kind: "step", text: `${this.node} has the turn. Draining it.` });
@@ -191,7 +200,7 @@ export class Turn {
     await this.#step((_, session) => this.#restoreStandby(session));
     let isStandby = false;
     await this.#step((state) => {
-      const { promotable, wasStandby } = this.#require(state.now.cib);
+      const { promotable, wasStandby } = this.#requireTurn(state.now.cib);
       isStandby = wasStandby;
       return returnObstacle(state, promotable);
     }, HEALTHY_MS);
@@ -227,8 +236,8 @@ export class Turn {
   }
 
   async #restoreStandby(session: Session): Promise<undefined> {
-    if (this.#require((await queryCib(session)).cib).wasStandby) return;
-    const change = new Change(session, { edit: (cib) => onlineEdits(cib, this.#require(cib).node) });
+    if (this.#requireTurn((await queryCib(session)).cib).wasStandby) return;
+    const change = new Change(session, { edit: (cib) => onlineEdits(cib, this.#requireTurn(cib).node) });
     await change.apply({ reason: "systole patch" });
   }
 
@@ -264,15 +273,16 @@ export class Turn {
     await writeRecord(session, cib, record, `Patching ${this.node}: ${phase}.`);
   }
 
+  /** Repeats the attempt until it has met no obstacle for `stableMs`. Throws if this run has lost the turn. */
   #step(attempt: Attempt, stableMs = 0): Promise<void> {
     const options = { timeoutMs: PHASE_MS, graceMs: GRACE_MS, stableMs, signal: this.#link.options.signal };
     return this.#link.until(options, (state, session) => {
-      this.#require(state.now.cib);
+      this.#requireTurn(state.now.cib);
       return attempt(state, session);
     });
   }
 
-  #require(cib: Element): PatchTurn {
+  #requireTurn(cib: Element): PatchTurn {
     const turn = activeTurn(readRecord(cib), this.id);
     if (turn !== undefined) return turn;
 

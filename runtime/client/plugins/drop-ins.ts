@@ -28,6 +28,8 @@ export async function findDropIn(
   const found = named.find(({ state }) => state === "refused") ?? named[0];
   if (found !== undefined) return found;
 
+  // A drop-in that matches only by its file name is returned if it has no plugin name. If it has this name, it is of
+  // another kind. If it has another name, the user is told which.
   const byFile = all.find(({ file }) => nameOfFile(file) === name);
   if (byFile?.name === undefined) return byFile;
   if (byFile.name === name) return undefined;

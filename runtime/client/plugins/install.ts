@@ -1,4 +1,8 @@
 // Adds, updates, approves, rolls back, removes and verifies the plugins in the cluster's plugin lock.
+//
+// The lock is the list in the CIB of the added plugins, with their digests and granted permissions (grants). A drop-in
+// is a plugin file in a node's drop-in directory, which the node offers for approval. A trial runs a new version beside
+// the installed one on every node (trial.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
@@ -100,6 +104,7 @@ export async function approvePlugin(
 ): Promise<PluginResult> {
   const { cib } = await queryCib(session);
   const installed = findLocked(cib, name, options.kind);
+  // A refusal without a code means that the lock has no such plugin.
   const isNew = "refused" in installed && installed.code === undefined;
   const dropIn = isNew || options.update ? await findDropIn(session, name, options.kind) : undefined;
   if (dropIn === undefined && options.update)

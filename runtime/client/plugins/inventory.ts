@@ -62,6 +62,7 @@ export function inventoryOf(listed: readonly ListedPlugin[], cib: Element): Omit
   const lock = readPluginLock(cib).plugins;
   const installed = listed.map((plugin): InventoryPlugin => {
     const isSame = ({ kind, name }: { kind: string; name: string }) => kind === plugin.kind && name === plugin.name;
+    // The origin "agreed" means that the plugin was added to the cluster, and so is in the lock.
     const locked = plugin.origin === "agreed" ? lock.find(isSame) : undefined;
     return {
       ...withPlainTexts(plugin),
@@ -117,6 +118,9 @@ function idsBy(elements: readonly Element[], keyOf: (element: Element) => string
   return [...groups];
 }
 
+/**
+ * A plugin with a problem still has verbs if an earlier version of it runs. A lock entry without grants is unapproved.
+ */
 function stateOf({ origin, problem, verbs }: ListedPlugin, locked?: PluginVersion): InventoryPlugin["state"] {
   if (origin === "drop-in") return problem?.code === "drop-in-refused" ? "unusable" : "unapproved";
   if (problem === undefined) return "usable";

@@ -82,6 +82,10 @@ export function revertHint(plugin: string): string {
   return `To go back to the earlier names: systole plugin rename-parameters ${plugin} --revert`;
 }
 
+/**
+ * Lists the differences between the parameters of two versions. A parameter is matched under its former names too.
+ * `uses`: the resources and alerts that use the plugin, with the parameters that each sets.
+ */
 export function parameterChanges(before: Parameters, after: Parameters, uses: readonly Use[]): ParameterChange[] {
   const earlier = renamesIn(before);
   const renames = renamesIn(after);

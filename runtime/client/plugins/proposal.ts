@@ -1,6 +1,9 @@
 // Proposals to change one entry of the plugin lock: to add a plugin, update it, or set its permissions. Each has a
 // review for the operator, a step that runs the tests and asks for approval, and an edit. The `plugin` commands and
 // `config apply` share them.
+//
+// The lock is the list in the CIB of the added plugins, with their digests and granted permissions (grants). Traits are
+// facts that a plugin declares about itself, which are recorded in the CIB with its entry. The tests are in trial.ts.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
@@ -106,6 +109,10 @@ interface TrialOptions {
   readonly canaryMs?: number;
 }
 
+/**
+ * Proposes a new version. A permission that was withheld from the installed version stays withheld, so that an update
+ * does not undo the operator's choice. With `regrants`, only `without` decides what is withheld.
+ */
 export async function proposeUpdate(
   session: Session,
   { signed, offer, cib }: Offered,

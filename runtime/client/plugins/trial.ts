@@ -1,4 +1,7 @@
 // Runs a plugin version beside the installed one on all nodes before the cluster switches to it.
+//
+// A request's `purpose` selects a narrower test than that of an update: see `ProofRequest` in
+// runtime/plugin-host/trust/types.ts.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { FEATURES } from "../../kernel/release.ts";
@@ -47,7 +50,7 @@ export async function checkAddition(connection: Connection, plugin: PluginName, 
   if (!knowsPurposes(connection)) return;
   const trial = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "add" });
   const nodes = trial.nodes.filter(({ state }) => state === "refused");
-  // Only a refusal counts if a node was silent, because that alone makes `good` false.
+  // A silent node alone makes `good` false. So if a node was silent, fail only if another has refused.
   if (nodes.length > 0 || !trial.nodes.some(({ state }) => state === "silent")) refuseFailed({ ...trial, nodes });
 }
 

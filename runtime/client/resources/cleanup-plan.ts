@@ -21,7 +21,7 @@ export async function planCleanup(connection: Connection, resource: string) {
   const { cib } = await queryCib(connection);
   const now = new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
   const ids = new Set([resource, ...now.partsOf([resource])]);
-  const isMeant = (id = ""): boolean => ids.has(baseId(id)) || ids.has(now.primitiveOf(id));
+  const isCleanedUp = (id = ""): boolean => ids.has(baseId(id)) || ids.has(now.primitiveOf(id));
 
   const active = activeServices(cib);
   const isRunningOn = (node: string, id: string): boolean =>
@@ -36,9 +36,9 @@ export async function planCleanup(connection: Connection, resource: string) {
       const { name, attributes } = child;
       if (isLocked(child)) return true;
       const id = attributes["id"] ?? "";
-      if (name === "lrm_resource") return !isMeant(id) || isRunningOn(node, id);
-      if (name === ENTRY) return !(isMeant(part.attributes["id"]) && isLastFailure(child));
-      return !isMeant(FAILURE_ATTRIBUTE.exec(attributes["name"] ?? "")?.[1]);
+      if (name === "lrm_resource") return !isCleanedUp(id) || isRunningOn(node, id);
+      if (name === ENTRY) return !(isCleanedUp(part.attributes["id"]) && isLastFailure(child));
+      return !isCleanedUp(FAILURE_ATTRIBUTE.exec(attributes["name"] ?? "")?.[1]);
     });
     return withChildren(
       part,
@@ -52,7 +52,7 @@ export async function planCleanup(connection: Connection, resource: string) {
   );
 
   const plan = planChange(cib, after);
-  const failures = now.status.failures.filter((failure) => isMeant(failure.resource));
+  const failures = now.status.failures.filter((failure) => isCleanedUp(failure.resource));
   const interruptions = await estimateDowntime(connection, { before: cib, after }, plan.actions);
   return { ...plan, before: cib, failures, interruptions };
 }

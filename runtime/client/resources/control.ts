@@ -47,6 +47,7 @@ function setTargetRole(
   edit: (cib: Element, id: string, selected: readonly string[]) => EditResult,
   kind: "running" | "stopped",
 ): Change {
+  // With `undoes`, a selection of all resources also takes the stopped members of groups and clones.
   const selection = { ...toSelection(selector), undoes: kind === "running" ? isStopped : undefined };
   return new Change(session, {
     edit: (cib) => editEach(cib, selection, edit),

@@ -98,6 +98,7 @@ function notDeletedText(before: Snapshot, chosen: readonly string[]): string {
   return `Nothing was deleted. Now disabled: ${disabled.join(", ")}. To enable again: systole resource start ${disabled.join(" ")}`;
 }
 
+/** The edits that stop what the deletion removes: the resource, or its clone or group if that would become empty. */
 function stopRoot(cib: Element, id: string, before: Snapshot): EditResult {
   const whole = deletionRoot(cib, id);
   return "refused" in whole ? whole : stopIfActive(cib, whole.element.attributes["id"] ?? id, before);

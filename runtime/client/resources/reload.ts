@@ -115,6 +115,10 @@ function hasReachedAgent({ code }: Refusal): boolean {
   return code === "agent-refused" || UNKNOWN_OUTCOMES.has(code);
 }
 
+/**
+ * Throws if any reload has failed, or none has happened. The error leads with a failure that has reached the agent, if
+ * there is one. Instances without a reload are no error as long as another has reloaded.
+ */
 function requireSuccess(id: string, progress: Progress, stopped: readonly string[]): void {
   const { reloaded, unsupported, failures, untried } = progress;
   const worst = failures.find(hasReachedAgent) ?? failures[0];

@@ -12,9 +12,13 @@ import type { Check } from "../change/types.ts";
 import { queryCib, type Session } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
-type IsMeant = (instance: { readonly node: string }) => boolean;
+type InstanceFilter = (instance: { readonly node: string }) => boolean;
 
-/** `node`: only the instances there are restarted. */
+/**
+ * Refuses a restart that the cluster would defer, or after which the agent says that the service cannot start. Unless
+ * `ignoreFailedReload`, it also refuses after a failed reload or a failed preflight check. `node`: only the instances
+ * there are restarted.
+ */
 export function checkRestart(
   session: Session,
   resources: readonly string[],
@@ -23,14 +27,14 @@ export function checkRestart(
 ): Check {
   return async (now, next) => {
     const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
-    const isMeant: IsMeant = (instance) => node === undefined || after.isOn(instance, node);
+    const isRestarting: InstanceFilter = (instance) => node === undefined || after.isOn(instance, node);
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
-    refuseDeferred(now, after, ids, isMeant);
-    for (const id of ids) refuseUnstartable(after, id, isMeant);
+    refuseDeferred(now, after, ids, isRestarting);
+    for (const id of ids) refuseUnstartable(after, id, isRestarting);
     if (ignoreFailedReload) return [];
 
-    for (const id of ids) refuseFailedReload(after, id, isMeant);
-    for (const id of ids) await refuseFailedCheck(session, after, id, isMeant);
+    for (const id of ids) refuseFailedReload(after, id, isRestarting);
+    for (const id of ids) await refuseFailedCheck(session, after, id, isRestarting);
     return [];
   };
 }
@@ -39,23 +43,25 @@ export function checkRestart(
  * Refuses a restart that would not happen now, because the resource is unmanaged, or has to wait for the stop of an
  * unmanaged resource.
  */
-function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], isMeant: IsMeant): void {
+function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], isRestarting: InstanceFilter): void {
+  // `Related` puts resources into one set if groups, clones or constraints tie them together.
   const related = new Related(now);
   const sets = new Set(ids.map((id) => related.setOf(id)));
   const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
   const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
     refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
 
-  const own = unmanaged.filter(isMeant).find(({ resource }) => ids.includes(after.primitiveOf(resource)));
+  const own = unmanaged.filter(isRestarting).find(({ resource }) => ids.includes(after.primitiveOf(resource)));
   if (own !== undefined) throw refusal(own);
 
+  // If the plan lacks the stop of an instance, blame an unmanaged resource of its set.
   if (unmanaged.length === 0) return;
   for (const id of ids) {
     const stops = after.planned(id).actions.filter(({ operation }) => operation === "stop");
     if (
       after
         .running(id)
-        .filter(isMeant)
+        .filter(isRestarting)
         .every(({ node }) => stops.some((stop) => stop.node === node))
     )
       continue;
@@ -64,8 +70,8 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], i
   }
 }
 
-function refuseUnstartable(after: Snapshot, id: string, isMeant: IsMeant): void {
-  for (const { node, degraded = "" } of after.running(id).filter(isMeant)) {
+function refuseUnstartable(after: Snapshot, id: string, isRestarting: InstanceFilter): void {
+  for (const { node, degraded = "" } of after.running(id).filter(isRestarting)) {
     const reason = unstartableByText(degraded);
     if (reason !== undefined)
       throw refused("unstartable", `Not restarted: ${id} could not start again on ${node}: ${reason}`);
@@ -73,15 +79,20 @@ function refuseUnstartable(after: Snapshot, id: string, isMeant: IsMeant): void 
 }
 
 /** A configuration that failed to reload usually fails to start, too. */
-function refuseFailedReload(after: Snapshot, id: string, isMeant: IsMeant): void {
-  const nodes = after.running(id).filter(isMeant).filter(hasFailedReloadByText);
+function refuseFailedReload(after: Snapshot, id: string, isRestarting: InstanceFilter): void {
+  const nodes = after.running(id).filter(isRestarting).filter(hasFailedReloadByText);
   if (nodes.length === 0) return;
   const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });
 }
 
-async function refuseFailedCheck(session: Session, after: Snapshot, id: string, isMeant: IsMeant): Promise<void> {
-  const instances = after.running(id).filter(isMeant);
+async function refuseFailedCheck(
+  session: Session,
+  after: Snapshot,
+  id: string,
+  isRestarting: InstanceFilter,
+): Promise<void> {
+  const instances = after.running(id).filter(isRestarting);
   const nodes = instances.map(({ node }) => node);
   if (restartFaults(after.cib, after.moment, nodes, [id]).length === 0) return;
 

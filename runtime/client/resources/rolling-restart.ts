@@ -159,14 +159,14 @@ class Run {
   readonly #begun: RollingStep[] = [];
   readonly #restarted: string[] = [];
   /** The CIB after the last change of this run. A comparison with it reveals the restart requests of others. */
-  #own: Element;
+  #lastWritten: Element;
   /** The node whose restart has begun, until its instance is healthy. */
   #restarting: string | undefined;
 
   constructor(session: Session, subject: Subject, cib: Element, options: ApplyOptions, ignoreFailedReload: boolean) {
     this.#session = session;
     this.#subject = subject;
-    this.#own = cib;
+    this.#lastWritten = cib;
     this.#options = options;
     this.#ignoreFailedReload = ignoreFailedReload;
   }
@@ -174,12 +174,12 @@ class Run {
   async perform(): Promise<RollingResult> {
     const subject = this.#subject;
     try {
-      let next = nextStep(snapshotOf(this.#own), subject, []);
+      let next = nextStep(snapshotOf(this.#lastWritten), subject, []);
       while (next !== undefined) next = nextStep(await this.#take(next), subject, this.#restarted);
       await this.#endHandover();
     } catch (error) {
       if (!(error instanceof SystoleError) || this.#begun.length === 0) throw error;
-      throw this.#withStanding(error, await this.#abandonHandover());
+      throw this.#withProgress(error, await this.#abandonHandover());
     }
 
     const summary = `"${subject.id}" is restarted and healthy on ${this.#restarted.join(", ")}.`;
@@ -205,7 +205,7 @@ class Run {
     });
 
     const applied = await change.apply(given({ reason, forceSwitchover, onProgress }));
-    this.#own = applied.after;
+    this.#lastWritten = applied.after;
     this.#begun.push(step);
     this.#restarting = isRestart ? node : undefined;
     onProgress?.({ kind: "step", text: isRestart ? `Restarting "${id}" on ${node}.` : `Switching over from ${node}.` });
@@ -226,7 +226,7 @@ class Run {
     const subject = this.#subject;
     const requestsIn = (document: Element) =>
       restartRequests(orThrow(findResource(document, subject.clone)).element).join();
-    if (requestsIn(cib) !== requestsIn(this.#own))
+    if (requestsIn(cib) !== requestsIn(this.#lastWritten))
       throw refused("stale", `Another restart of "${subject.clone}" was requested meanwhile.`);
 
     const now = snapshotOf(cib);
@@ -302,7 +302,7 @@ class Run {
   }
 
   /** Adds to an error how far the restart has got. */
-  #withStanding(error: SystoleError, notes: readonly string[]): SystoleError {
+  #withProgress(error: SystoleError, notes: readonly string[]): SystoleError {
     const restarted = this.#restarted;
     const restarting = this.#restarting;
     const remaining = this.#subject.nodes.filter((node) => !restarted.includes(node) && node !== restarting);

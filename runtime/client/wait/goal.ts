@@ -112,6 +112,11 @@ function isMoveDeferred(goal: MoveGoal, now: Snapshot): boolean {
   return namedBy(goal, now).every((id) => now.primitives.get(id)?.disabled && now.activities(id).length === 0);
 }
 
+/**
+ * The shortfall of a move, with the scheduler's reason. A move to a node is done when every part is seen there. A move
+ * off a node is done when every part has left it cleanly and is seen elsewhere: a service that has only stopped has not
+ * moved.
+ */
 function notMoved(goal: MoveGoal, now: Snapshot): Shortfall[] {
   if (isMoveDeferred(goal, now)) return [];
   const { resource, node, place, promoted } = goal;

@@ -66,6 +66,7 @@ export async function awaitIdle(
     work = pendingWork(report, ignoresFailureLoops ? outsideFailureLoops(snapshotOf(report.cib, report.epochMs)) : ALL);
     // If ACLs hide a part of the CIB, there is no plan, and the pause between two operations looks idle. Wait longer.
     if (isPartialView(report.cib)) quietMs = STABLE_MS;
+    // The cluster counts as idle once it has had no work for `quietMs`. Any work restarts that period.
     if (work.length > 0) [quietMs, dueAtMs] = [STABLE_MS, undefined];
     else if (dueAtMs === undefined) dueAtMs = performance.now() + quietMs;
     else if (askedMs >= dueAtMs) break;

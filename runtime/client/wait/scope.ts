@@ -23,7 +23,15 @@ export interface Scope {
   readonly prerequisites: ReadonlySet<string>;
 }
 
-/** `before` and `after`: without and with the change, both before the cluster has acted on it. */
+/**
+ * The scope of a wait for `goal`. A primitive is `direct` if the goal names it, or the change enables it or alters its
+ * plan. It is `affected` if groups, clones or constraints tie it to a direct primitive. Of the watched primitives:
+ * - `settled` and `vacated` judge all, because these goals name no resource.
+ * - `stopped` judges the direct ones.
+ * - The other goals judge the affected ones.
+ *
+ * `before` and `after`: without and with the change, both before the cluster has acted on it.
+ */
 export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   if (goal.kind === "shut-down") return { judged: [], watched: [], enabled: [], prerequisites: new Set() };
 
@@ -55,7 +63,9 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   const watched = all.filter((id) => {
     if (direct.has(id) || !nearFailure.has(id)) return true;
 
-    // Near an earlier failure, watch only work that is likely to end: a recovery may go on for ever.
+    // The primitive is tied to one that had failed before the change. A recovery may go on for ever, so while one is
+    // under way, watch the primitive only if it is affected, healthy and had no work before. Otherwise also watch the
+    // work that it had already.
     if (recovering.has(id)) return affected.has(id) && !hasFailed.has(id) && !hasWork(before, id);
     return hasWork(before, id) || (affected.has(id) && !hasFailed.has(id));
   });

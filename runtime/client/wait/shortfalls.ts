@@ -1,4 +1,7 @@
 // Checks the postconditions of every change, by comparing the idle cluster with the plan that followed from the change.
+//
+// A shortfall is a difference between the requested state and the real one (goal.ts). verdict.ts fails the wait if one
+// lasts.
 
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { isPromotable } from "../../model/status/resources.ts";
@@ -56,6 +59,11 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Shortfall[] 
   ];
 }
 
+/**
+ * The shortfall of a primitive that has too few instances. If some instance runs, missing ones count only after a
+ * failure since the change. If none runs, that also counts when the change has enabled the primitive or planned its
+ * start. It never counts if none runs because an operator wants that (INTENDED).
+ */
 function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: Timeline): Shortfall[] {
   const { placements, actions } = after.planned(id);
   const running = now.observed(id);
@@ -77,6 +85,7 @@ function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: 
   return (isShort || isDue) && !now.explained(id).some(isIntended) ? notRunning(now, id) : [];
 }
 
+/** The shortfall of a running promotable primitive that has fewer primaries than were planned, or none. */
 function missingPromotion({ id, isRequested, failures }: Subject, { before, after, now }: Timeline): Shortfall[] {
   if (!wantsPrimary(now.configured(id)) || now.running(id).length === 0) return [];
   const { placements, actions } = after.planned(id);

@@ -81,6 +81,7 @@ export class Snapshot {
     return [...this.primitives.values()].filter((resource) => !isConnection(resource)).map(({ id }) => id);
   }
 
+  /** The state of a primitive on each node for which the status lists it. */
   activities(primitive: string): readonly Activity[] {
     return this.primitives.get(primitive)?.activities ?? [];
   }
@@ -146,6 +147,7 @@ export class Snapshot {
     return isPartialView(this.cib);
   }
 
+  /** The scheduler's placements and actions for a primitive. For a bundle, those of its containers. */
   planned(primitive: string): PrimitivePlan {
     if (this.isPartial) return { placements: [], actions: [] };
     this.#plan ??= this.#schedule(false);

@@ -1,4 +1,8 @@
 // Decides from successive snapshots whether a wait has succeeded, has failed or goes on. It has no I/O and no clock.
+//
+// A wait follows a change until its goal (goal.ts) is reached. It covers the `judged` primitives; the `watched` ones
+// are those whose pending work may still help (scope.ts). `before` and `after` are the cluster without and with the
+// change, both before the cluster has acted on it. `now` is the latest snapshot.
 
 import { failedFences } from "../../advice/checks/nodes.ts";
 import { childNamed, sameElement } from "../../kernel/cib/element.ts";
@@ -86,8 +90,15 @@ export class Verdict {
   }
 
   /**
-   * Judges the next snapshot. `pending` lists the operations in flight, because a plan lacks those that began before
-   * the change.
+   * Judges the next snapshot. The first rule that applies decides:
+   * - The wait fails at once on a problem that waiting cannot solve (`#finalProblem`).
+   * - The goal `shut-down` goes on waiting. It is decided when the connection closes (`disconnected`).
+   * - The wait goes on while a judged resource or a rollout has work, or while other work or an awaited node attribute
+   *   may still solve a problem.
+   * - Otherwise the cluster is idle. Without a problem, the wait succeeds after `#observationMs`. With one, it fails
+   *   after STABLE_MS, or after ELECTION_MS if an agent has yet to choose a primary.
+   *
+   * `pending` lists the operations in flight, because a plan lacks those that began before the change.
    */
   observe(now: Snapshot, nowMs: number, pending?: StatusReport["pending"]): Result {
     if (this.#isBehind(now)) return waiting("");
@@ -120,13 +131,13 @@ export class Verdict {
     // Nothing is pending. Decide once that has lasted long enough.
     const idleSinceMs = this.#idleSinceMs ?? nowMs;
     this.#idleSinceMs = idleSinceMs;
-    const untilIdleFor = (durationMs: number, text = ""): Result | undefined =>
+    const waitUntilIdleFor = (durationMs: number, text = ""): Result | undefined =>
       nowMs - idleSinceMs < durationMs ? { state: "waiting", text, dueAtMs: idleSinceMs + durationMs } : undefined;
-    if (problems.length === 0) return untilIdleFor(this.#observationMs) ?? this.#reached(now);
+    if (problems.length === 0) return waitUntilIdleFor(this.#observationMs) ?? this.#reached(now);
 
     const electing = hasFailed ? undefined : judged.find((id) => lacksPromotionScore(now, id));
-    if (electing === undefined) return untilIdleFor(STABLE_MS) ?? this.#failed(problems);
-    return untilIdleFor(ELECTION_MS, `Waiting for the promotion of ${electing}.`) ?? this.#failed(problems);
+    if (electing === undefined) return waitUntilIdleFor(STABLE_MS) ?? this.#failed(problems);
+    return waitUntilIdleFor(ELECTION_MS, `Waiting for the promotion of ${electing}.`) ?? this.#failed(problems);
   }
 
   /** The connected node is gone. After a failed stop, that was a fence and not a shutdown. */
@@ -175,13 +186,19 @@ export class Verdict {
     return waiting(text);
   }
 
-  /** The coordinator has confirmed the change, but the connected node may not have committed it yet. */
+  /**
+   * Whether the snapshot still lacks the change. The coordinator confirms a change before every node has committed it.
+   */
   #isBehind({ cib }: Snapshot): boolean {
     const [old, next] = [this.#before, this.#after].map((snapshot) => childNamed(snapshot.cib, "configuration"));
     if (compareVersions({ ...versionOf(cib), numUpdates: 0 }, versionOf(this.#before.cib)) > 0) return false;
     return old !== undefined && next !== undefined && !sameElement(old, next);
   }
 
+  /**
+   * Records the new failures and fences as notices. After a failed recurring monitor, it extends the observation by
+   * that monitor's interval, because the next run may fail again.
+   */
   #record(now: Snapshot): void {
     const goal = this.#goal;
     const { judged, prerequisites } = this.#scope;
@@ -241,6 +258,7 @@ export class Verdict {
     return stuck && { resource: stuck.resource, text: `${stuck.resource} has not stopped on ${stuck.node}.` };
   }
 
+  /** All that keeps the wait from succeeding if the cluster does nothing more. */
   #problems(now: Snapshot): Shortfall[] {
     const goal = this.#goal;
     const { judged, enabled } = this.#scope;

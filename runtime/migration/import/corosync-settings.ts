@@ -126,6 +126,7 @@ export function corosyncSettings(file: CorosyncFile, namedNodes: number, keepsTr
   const generation = !isNew && (multicast || VERSION_2_KEYS.some((path) => last.has(path))) ? 2 : 3;
   const hasRedundantRing = generation === 2 && value("totem.rrp_mode") !== "none";
 
+  // As in Corosync, the token timeout grows by the coefficient for each node beyond two.
   const coefficientMs =
     nodes.length >= 3
       ? (nodes.length - 2) * (wholeNumber(value("totem.token_coefficient")) ?? TOKEN_COEFFICIENT_MS)

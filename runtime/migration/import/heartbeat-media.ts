@@ -59,14 +59,14 @@ function addressesIn(
   }
 
   // If one name and one address are left, they belong together. Failing that, the first network takes resolved names.
-  const nameless = names.filter((name) => !found.has(name));
+  const unmatchedNames = names.filter((name) => !found.has(name));
   const free = peers.filter((address) => ![...found.values()].includes(address));
-  const [name] = nameless;
+  const [name] = unmatchedNames;
   const [address] = free;
-  if (nameless.length === 1 && free.length === 1 && name !== undefined && address !== undefined)
+  if (unmatchedNames.length === 1 && free.length === 1 && name !== undefined && address !== undefined)
     found.set(name, address);
   else if (isFirst && free.length === 0)
-    for (const each of nameless) {
+    for (const each of unmatchedNames) {
       const known = resolved.get(each);
       if (known !== undefined) found.set(each, known);
     }

@@ -68,7 +68,11 @@ function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, lo
   return first !== undefined && isIP(first) === 0 ? first : undefined;
 }
 
-/** Merges a node's addresses from `--address` into those of the file, by position. No network is removed. */
+/**
+ * Merges a node's addresses from `--address` into those of the file. A list that is at least as long replaces them. A
+ * shorter list changes nothing if the file has all its addresses, and otherwise replaces the first ones. So no network
+ * is removed.
+ */
 function withGiven(inFile: Addresses, given: readonly string[] = []): Addresses {
   if (given.length >= inFile.length) return given;
   if (given.every((address) => inFile.includes(address))) return inFile;

@@ -72,7 +72,7 @@ export const statusSchema = closed({
   epochMs: count,
   /** Configured nodes, sorted by id. */
   nodes: Type.Array(closed({ id: nodeId, name: Type.String(), votes: count })),
-  /** Absent until the first view. */
+  /** The membership and the quorum state. Absent until the first view. */
   standing: Type.Optional(quorumStateSchema),
   /** The quorum rules that hold for the view. Absent in earlier releases. */
   quorum: Type.Optional(

@@ -10,7 +10,10 @@ export const bundleSchema = Type.Refine(
   (value) => value instanceof Uint8Array && value.length <= MAX_BUNDLE_BYTES,
 );
 
-/** A plugin version that a node is to try; see `PluginTrust.prove`. */
+/**
+ * A plugin version that a node is to run beside the installed one, for `shadowMs` or just once. `ProofRequest` in
+ * runtime/plugin-host/trust/types.ts explains `purpose`.
+ */
 export const trialSchema = Type.Object({
   kind: Type.String({ maxLength: 256 }),
   name: Type.String({ maxLength: 256 }),

@@ -1,4 +1,7 @@
 // Schemas of what the members contribute to the readiness assessment, and of its publication.
+//
+// The assessment is the cluster's continual evaluation of whether each service could fail over. A preflight tests
+// whether a resource could start on a node. A survey tells where its data would lie there.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -70,8 +73,8 @@ export const preflightResponse = {
 };
 
 /**
- * A preflight result in the form that nodes of 0.3.0 accept, without the members that they reject. Every limit of the
- * check then counts as a doubt.
+ * A preflight result in the form that nodes of 0.3.0 accept, without the members that they reject. An unknown result
+ * keeps only its text, so it counts as a doubt even where the check could not have told before a start (`needsStart`).
  */
 export function briefFinding({ result, paths }: PreflightFinding) {
   if (result === "ready") return { result, paths: [...paths] };

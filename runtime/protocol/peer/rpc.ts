@@ -181,7 +181,10 @@ const METHODS = {
   faults: { params: {}, result: knownFaultsResponse, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
-  /** Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. */
+  /**
+   * Delivers new marks of the availability record: observations, such as that an instance serves. With a digest, it
+   * fetches those that the sender may lack.
+   */
   marks: {
     params: { marks: Type.Array(markSchema), digest: Type.Optional(Type.Record(Type.String(), Type.Number())) },
     result: { marks: Type.Array(markSchema) },
@@ -245,6 +248,7 @@ export function toWire({ method, kind, id, body }: Envelope): RpcMessage[] {
 export function fromWire({ type, ...members }: RpcMessage): Envelope {
   const { request: id, ...body } = isRecord(members["wish"]) ? members["wish"] : members;
   const method = type.slice(0, type.indexOf("-"));
+  // The only type that names no method is "machines-given", the first part of a response to `powers`.
   if (!isMethod(method)) return { method: "powers", kind: "partial", id, body };
   const kind = type.endsWith("-wanted") ? "request" : "response";
   return { method, kind, id: method === "bundle" ? body["sha512"] : id, body };

@@ -17,7 +17,7 @@ export const SECRETS_PER_RESPONSE = 16;
 export const secretNameSchema = Type.String({ pattern: SECRET_NAME_PATTERN });
 export const storedNameSchema = Type.String({ pattern: STORED_NAME_PATTERN });
 export const revisionSchema = Type.String({ pattern: REVISION_PATTERN });
-/** A variable of the environment ends at a zero byte. */
+/** A value has no zero byte, because that would end an environment variable. */
 export const secretValueSchema = Type.String({ minLength: 1, maxLength: MAX_SECRET_BYTES, pattern: "^[^\\u0000]*$" });
 
 /** One value of a secret. It never changes. */

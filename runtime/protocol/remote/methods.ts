@@ -71,6 +71,7 @@ const METHODS = {
     },
   },
   attribute: { params: { node: Type.String({ maxLength: CIB_LIMITS.idCharacters }), name: id }, result: optionalValue },
+  /** Reads the value that the instances of a resource share in the CIB. */
   record: { params: { resource }, result: optionalValue },
   /** Replaces a resource's shared record if it has the expected value. Only daemons of earlier releases call this. */
   "replace-record": {
@@ -120,17 +121,20 @@ const METHODS = {
     params: { digest: text },
     result: { digest: text, addresses: Type.Optional(Type.Array(closed({ device: id, address: id }))) },
   },
+  /** Announces virtual IPs to the node's neighbours. */
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   /** Runs a preflight check. Kept for owners of 0.3.0, which reject the details of `detailed-preflight`. */
   preflight: { params: preflightParams, result: preflightResponse },
   "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
+  /** Looks for a copy of a service that runs although the cluster has not started it there. */
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
   /**
    * Lists a resource's data paths and files. Kept for owners of 0.3.0, which reject the details of `detailed-survey`.
    */
   survey: SURVEY,
   "detailed-survey": SURVEY,
+  /** Tries a plugin version before the cluster switches to it. */
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 

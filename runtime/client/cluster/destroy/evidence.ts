@@ -83,6 +83,7 @@ export async function requireReleased(local: LocalNode, startCommand: string): P
   const directory = join(local.stateDirectory, STORE_DIRECTORY);
   const stored = existsSync(directory) ? await recover(directory, realFiles) : undefined;
   const cib = stored?.damage === undefined ? stored?.log.document : undefined;
+  // A cluster stop writes the note "ending" when it tells the nodes to exit.
   if (cib !== undefined && noteOf(cib, "ending") !== undefined) return;
 
   const members = (cib && rosterOf(cib)?.nodes.length) ?? local.nodeCount;

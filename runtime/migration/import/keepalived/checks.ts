@@ -1,4 +1,6 @@
 // Converts what keepalived tracks (scripts, processes and interfaces) to commands for the agent script-check.
+//
+// `report.judge` records for the import report what has become of a statement (report.ts).
 
 import { shellWords } from "../../../model/command-line.ts";
 import { changed, type Judgement, taken, unneeded, unsupported } from "../findings.ts";

@@ -1,5 +1,8 @@
 // Builds the resources and constraints for the virtual routers of all nodes. A node's score for an address is its VRRP
 // priority.
+//
+// A track is a check that a router watches (checks.ts). Each check becomes a clone of script-check, which sets a node
+// attribute to 1 or 0. A location rule on that attribute adds the track's weight, or bans the node if the weight is 0.
 
 import { type Element, element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";

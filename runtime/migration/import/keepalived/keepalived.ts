@@ -45,6 +45,8 @@ async function readNodes(request: KeepalivedRequest, local: LocalHost & Keepaliv
     const statements = await parseStatements(peers.get(node) ?? file, { configId: node, included });
 
     const report = new Report();
+    // Called for a program that this machine lacks. This node is read first, so its own missing programs are known by
+    // the time of the other nodes.
     const isElsewhere = (program: string): boolean => {
       if (node === self) missingPrograms.add(program);
       return !missingPrograms.has(program);
@@ -77,8 +79,9 @@ function addressesKey({ addresses }: Router): string {
 }
 
 /**
- * The router assumed for the nodes whose files were not read. Its priority differs by 1, the smallest difference that
- * keeps the preferred node, so that any weighted check moves the addresses.
+ * The router assumed for the nodes whose files were not read. They rank below this node if it starts as the master or
+ * does not preempt, and above it otherwise. The priorities differ by only 1, so that any weighted check moves the
+ * addresses.
  */
 function assumedPeer(router: Router): Member {
   const priority = router.priority + (router.startsAsMaster || !router.preempts ? -1 : 1);

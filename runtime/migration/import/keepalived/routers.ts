@@ -1,4 +1,7 @@
 // Reads the virtual routers of one node: a vrrp_instance, or the instances of a vrrp_sync_group, which move together.
+//
+// `report.judge` records for the import report what has become of a statement, and `report.enter` marks a block whose
+// statements are judged one by one (report.ts).
 
 import { isIP } from "node:net";
 import { changed, taken, unneeded, unsupported } from "../findings.ts";
@@ -87,10 +90,11 @@ function instanceOf(
   report.judge(state, unneeded("The priorities decide where the addresses start."));
 
   const preemption = statementNamed(block, "preempt", "nopreempt");
-  const isKept = preemption?.words[0] === "nopreempt";
-  const preempts = !isKept || startsAsMaster || priority === OWNER_PRIORITY;
+  const hasNopreempt = preemption?.words[0] === "nopreempt";
+  const preempts = !hasNopreempt || startsAsMaster || priority === OWNER_PRIORITY;
   if (!preempts) report.judge(preemption, taken("Stickiness keeps the addresses where they are."));
-  else if (isKept) report.judge(preemption, unneeded("keepalived ignores it with state MASTER, or priority 255."));
+  else if (hasNopreempt)
+    report.judge(preemption, unneeded("keepalived ignores it with state MASTER, or priority 255."));
   else report.judge(preemption, taken("The addresses return to the node with the highest score."));
   if (!preempts || startsAsMaster)
     report.judge(statementNamed(block, "preempt_delay"), unneeded("It has no effect with nopreempt, or state MASTER."));

@@ -77,7 +77,7 @@ function withoutMaintenance(cib: Element, epochMs: number): Element {
  * Reports resources that a failed operation blocks. Failed operations are not carried over, so Systole would recover
  * those resources.
  */
-function heldFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): MigrationNote[] {
+function blockedFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): MigrationNote[] {
   const blocked = instances.filter(({ facts }) => facts.some(({ failed }) => failed?.recovery === "block"));
   if (blocked.length === 0) return [];
   const text = `Has failed and is blocked: ${someNames(blocked.map(({ id }) => id))}. Systole would recover it. Repair it, and run "crm_resource --cleanup".`;
@@ -180,7 +180,7 @@ export async function checkMigration(
     ...idleFindings(serviceActions(now.simulation, services, epochMs), conversion),
     ...planFindings(now.simulation, survey),
   ];
-  findings.push(...heldFindings(cluster, conversion));
+  findings.push(...blockedFindings(cluster, conversion));
   if (input !== undefined) findings.push(...behaviourDifferences(input));
 
   const losses: LossReport[] = [];

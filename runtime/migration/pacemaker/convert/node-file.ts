@@ -23,6 +23,7 @@ import { clusterNodes } from "./state.ts";
 const NODE_FILE = `${DEFAULT_DIRECTORY}/node.json`;
 
 export function surveyedCorosync({ corosyncConf }: Survey): CorosyncSettings {
+  // No nodes are named on the command line (0), and Corosync is not assumed to stay in use (false).
   return corosyncSettings(parseCorosyncFile(corosyncConf), 0, false);
 }
 

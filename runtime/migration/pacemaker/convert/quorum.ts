@@ -40,7 +40,11 @@ function tiesOf({ quorum }: ConfigFile, corosync: CorosyncSettings, { keepsCoros
   };
 }
 
-/** The blocking finding if one of two nodes could not continue alone; otherwise undefined. */
+/**
+ * The blocking finding if one of two nodes could not continue alone; otherwise undefined. An arbiter always suffices,
+ * and fencing by watchdogs alone needs one. For the other modes, Corosync's quorum device suffices if it is kept. The
+ * two-node mode suffices only with fencing, because in a partition both nodes would have quorum.
+ */
 function pairObstacle(mode: FailoverMode, ties: Ties, corosync: CorosyncSettings) {
   if (ties.hasArbiter) return undefined;
   if (mode === "watchdog") {

@@ -1,6 +1,9 @@
 // The return from Systole to Pacemaker on this node: the check before it, and the `Source` and `Target` (managers.ts)
 // on which sequence.ts runs its steps. If the migration is undone before Systole has the services, Pacemaker's own
 // configuration is still the right one, and nothing is converted.
+//
+// The journal (journal.ts) records the last step that is done: `done` for the return, and `forward.done` for the
+// migration that it undoes. `lost` names the nodes that the operator has confirmed to be off.
 
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -222,6 +225,8 @@ export function pacemakerTarget(local: LocalNode, journal: Journal, lost: readon
   const nodes = survivors(journal, lost);
   const hasQuorumDevice = /^\s*device\s*\{/m.test(survey.corosyncConf);
   const start = async (): Promise<void> => {
+    // sbd needs the watchdog, which Systole may hold while it has the services. Pacemaker then starts without sbd, and
+    // is restarted with it in the step `armed`.
     const isWatchdogFree = !(await local.isRunning()) || (await servicesCib(local, journal)) === undefined;
     await startPacemaker({ hasSbd: survey.sbd.isRunning && isWatchdogFree, hasQuorumDevice });
     await enableUnits(enabledUnits.filter((unit) => unit !== "sbd").toReversed());

@@ -1,5 +1,8 @@
 // The migration from Pacemaker to Systole on this node: the check before it, and the `Source` and `Target`
 // (managers.ts) on which sequence.ts runs its steps.
+//
+// The journal (journal.ts) records the last step that is done. `lost` names the nodes that the operator has confirmed
+// to be off.
 
 import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";

@@ -92,6 +92,7 @@ export async function stopPacemaker(): Promise<void> {
 
 export async function stopCorosync(): Promise<void> {
   for (const unit of ["corosync-qdevice", "corosync"]) {
+    // The kernel cuts the name of a process after 15 characters.
     const name = new RegExp(`^${unit.slice(0, 15)}$`);
     if (await hasUnit(unit)) await systemctl("stop", unit);
     signalAll(processesNamed(name), "SIGTERM");

@@ -19,8 +19,8 @@ export const CIB_DIRECTORY = `${PACEMAKER_DIRECTORY}/cib`;
 type ToolOptions = Parameters<typeof runPacemakerTool>[2];
 
 /**
- * Pacemaker's side of the exchange of positions. The attribute is private: it is not in the CIB, and causes no
- * transition.
+ * Pacemaker's side of the exchange of positions, by which each node announces its last step of a handover
+ * (sequence.ts). The attribute is private: it is not in the CIB, and causes no transition.
  */
 export const pacemaker: Manager = {
   name: "Pacemaker",

@@ -131,6 +131,10 @@ function snapshotOf({ snapshot }: Journal): Snapshot {
 /**
  * Announces this node's position, and returns the nodes that are behind it. The position is checked and announced again
  * on each call, because a manager that restarts forgets it.
+ *
+ * A position is `DIRECTION/AGREEMENT/STEP`. The agreement is a digest of what must be the same on all nodes, with the
+ * names of the nodes that are confirmed to be off (`lost`). A node with another direction or agreement counts as
+ * behind, so that nodes with different settings never hand over together.
  */
 async function missingNodes({ source, target, lost }: Host, journal: Journal): Promise<string[]> {
   const { direction, done, node } = journal;
