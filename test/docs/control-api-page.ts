@@ -35,7 +35,7 @@ protocol. [Internals](../internals/control-api.md) covers compatibility between 
 ## Protocol
 
 Each message is one line of JSON. The node sends \`hello\` first. It answers each request with one line that has the same \`id\`, and either a \`result\` or an
-\`error\` with a [code](errors.md). Ids start at 1. An error with id 0 concerns the connection, which the node then closes.
+\`error\` with a [code](../errors.md). Ids start at 1. An error with id 0 concerns the connection, which the node then closes.
 
 \`\`\`text
 node:    {"push":"hello","api":1,"featureLevel":8,"version":"0.4.0+1a2b3c4","cluster":"shop","node":"n1",…}

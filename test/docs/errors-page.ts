@@ -1,4 +1,4 @@
-// Generates docs/reference/errors.md from the table of error codes.
+// Generates docs/errors.md from the table of error codes.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,19 +17,19 @@ const CATEGORIES: Readonly<Record<ErrorCategory, string>> = {
   inUse: "Another process holds a port, a directory or a service.",
   permission: "Permission was denied.",
   config:
-    "The node's configuration is invalid, or the node [was fenced but still ran](fencing-rules.md#a-fenced-node-that-still-runs).",
+    "The node's configuration is invalid, or the node [was fenced but still ran](reference/fencing-rules.md#a-fenced-node-that-still-runs).",
 };
 
 const INTRODUCTION = `# Error codes
 
 ${GENERATED}
 
-Every expected failure has a stable code. Commands print it with \`--json\`, and the [control API](control-api.md) returns it. In scripts, match the code, because the message may be reworded. To search by symptom, see [Troubleshooting](../operate/troubleshooting.md).
+Every expected failure has a stable code. Commands print it with \`--json\`, and the [control API](reference/control-api.md) returns it. In scripts, match the code, because the message may be reworded. To search by symptom, see [Troubleshooting](operate/troubleshooting.md).
 
 ## Exit codes
 
 Exit codes follow \`sysexits.h\`. The tables below give the exit code of each error. Where they give two, the exit code depends on the command. \`status --check\`, \`config plan\` and \`agent run\` have
-[exit codes of their own](commands.md).`;
+[exit codes of their own](reference/commands.md).`;
 
 /** The table's sections, which exist only as comments in its source. */
 function sections(): string[] {

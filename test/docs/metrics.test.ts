@@ -1,4 +1,4 @@
-// docs/reference/metrics.md lists exactly the existing metrics.
+// docs/metrics.md lists exactly the existing metrics.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ test("each metric appears on the page", async (t) => {
   t.after(() => client.close());
   const text = await formatMetrics(await client.call("status", {}));
   const named = [...text.matchAll(/^# TYPE (\w+) /gm)].map(([, name]) => name);
-  const onPage = [...readPage("docs/reference/metrics.md").text.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name);
+  const onPage = [...readPage("docs/metrics.md").text.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name);
   assert.ok(named.length > 10);
   assert.deepEqual(onPage, named);
 });

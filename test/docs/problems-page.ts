@@ -68,7 +68,7 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   [
     "Configuration",
     DIAGNOSTICS,
-    "`cib verify`, `doctor` and the commands that change the configuration report these problems. They also report other [warnings and errors](errors.md) of a configuration, as advice with their own codes.",
+    "`cib verify`, `doctor` and the commands that change the configuration report these problems. They also report other [warnings and errors](../errors.md) of a configuration, as advice with their own codes.",
   ],
   [
     "Changes",

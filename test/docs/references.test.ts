@@ -10,7 +10,7 @@ import { assertPage, readPage } from "./pages.ts";
 import { problemsPage } from "./problems-page.ts";
 
 for (const [path, generate] of Object.entries({
-  "docs/reference/errors.md": errorsPage,
+  "docs/errors.md": errorsPage,
   "docs/reference/problems.md": problemsPage,
   "docs/reference/control-api.md": controlApiPage,
   "docs/reference/explain-json.md": explainPage,

@@ -99,7 +99,7 @@ test("the members may grant leases again when a wait for a watchdog is aborted",
   const timesOf = (sends: readonly LeaseSend[]) => sends.map(({ message }) => "forMs" in message && message.forMs);
 
   waits.begin({ callId: 1, node: "r1", endMs: 60_000 }, cib);
-  assert.deepEqual(timesOf(waits.settle(cib, standing, 0).sends), [60_000, 60_000, 60_000]);
+  assert.deepEqual(timesOf(waits.reconcile(cib, standing, 0).sends), [60_000, 60_000, 60_000]);
   assert.deepEqual(timesOf(waits.abort(1, standing)), [0, 0, 0]);
 });
 
