@@ -26,8 +26,8 @@ export async function followMovedSecrets(
     const record = records.of(id);
     if (was.value === undefined || was.value !== is.value || record?.parameters[name] !== started) return;
 
-    // Moves the pin from the old reference to the new one. If it named the old secret's current revision, it names the
-    // new one's. A pin of an older revision stays, because the service still has that value.
+    // Moves the pin from the old reference to the new one. If the service started with the old secret's current
+    // revision, pin the new secret's current revision. Otherwise keep the pin: the service still has the older value.
     const { [secretKey(name, started)]: pin = was.revision, ...pins } = record.secrets ?? {};
     if (is.revision !== undefined)
       pins[secretKey(name, configured)] = pin === undefined || pin === was.revision ? is.revision : pin;

@@ -1,5 +1,5 @@
 // Tests resynchronization: a member that cannot decode a change, or has diverged, gets the whole CIB in a new view of
-// the same members. No node exits.
+// the same members. It stops only if that fails repeatedly.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

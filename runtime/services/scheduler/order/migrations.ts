@@ -39,6 +39,8 @@ export function orderMigrations(context: Context, precedences: readonly Preceden
     const arrivals = stepsIn(first, "migrate_from");
     if (firstVerb === "start") draft.link(arrivals, departures, rule, ordering);
 
+    // A migration normally waits until `first` has finished. If `first` is a primitive that migrates too, that is kept
+    // only for the order "stop first, then start later". For the other three pairs of verbs, both migrate together.
     const together =
       first.kind === "instance" && arrivals.length > 0 && (firstVerb === "start" || laterVerb === "stop");
     if (!together) draft.link(phases.of(first, firstVerb).exit, departures, rule, ordering);
