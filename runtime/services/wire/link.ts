@@ -75,7 +75,7 @@ export const diagnosisSchema = message("diagnosis", { callId: count, text });
 export const daemonMessageSchemas = [
   message("attached", {
     incarnation,
-    /** MACHINE.BOOT, if known. */
+    /** A digest of the machine id, a dot, and the boot id, if these are known. */
     boot: Type.Optional(id),
     version: Type.Optional(id),
     /** The resources that may be running there. */
