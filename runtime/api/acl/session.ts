@@ -42,7 +42,7 @@ export class AclSession {
     return this.#subscriber !== undefined && this.#gate?.appliesTo(this.#identityOf(this.#subscriber)) === true;
   }
 
-  /** Calls `show` if the subscriber may see the event. Each event is judged anew, so that a revocation takes effect. */
+  /** Calls `show` if the subscriber may see the event. Each event is checked again, so that a revocation takes effect. */
   async ifVisible(event: ClusterEvent, show: () => unknown): Promise<void> {
     if (this.#subscriber === undefined) return;
     const identity = this.#identityOf(this.#subscriber);

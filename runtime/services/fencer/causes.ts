@@ -57,7 +57,7 @@ export class FenceCauses {
     this.#requested.delete(target);
   }
 
-  /** Withdraws the request if another coordinator has recorded the fence as failed. A retry is announced anew. */
+  /** Withdraws the request if another coordinator has recorded the fence as failed. A retry is announced again. */
   learn({ target, state }: FenceRecord): void {
     if (state === "failed") this.withdraw(target);
   }

@@ -34,7 +34,7 @@ const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate
 
 /**
  * Whether a transient attribute passes to the node's next incarnation. Those of the shutdown do not. Neither do those
- * that each incarnation earns anew: its unfencing ("#"), its agents' reports and vetoes, and its preflight checks.
+ * that each incarnation must renew: its unfencing ("#"), its agents' reports and vetoes, and its preflight checks.
  */
 export function isInheritedAttribute(name: string): boolean {
   const isPerIncarnation =

@@ -54,7 +54,7 @@ export function keyUnder(id: string, task: InstanceTask): string {
 
 /**
  * The id by which the node's executor knows the instance. The number of an anonymous copy changes from plan to plan, so
- * such a copy goes by the id of its history, or by that of its primitive when it starts anew.
+ * such a copy goes by the id of its history, or by that of its primitive when it starts again.
  */
 export function executorId(task: InstanceTask): string {
   const { instance, node } = task;
