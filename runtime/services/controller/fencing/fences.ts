@@ -40,6 +40,12 @@ export const MAX_WAITING_REQUESTS = 256;
 
 export type FenceRequest = { readonly node: string; readonly who: string };
 
+interface WaitingRequest {
+  readonly target: string;
+  readonly action: FenceAction;
+  readonly respond: Respond;
+}
+
 export class Fences {
   /** The stonith timeout of the last plan. */
   timeoutMs = DEFAULT_STONITH_TIMEOUT_MS;
@@ -64,7 +70,7 @@ export class Fences {
   /** The members whose last unfencing in this view has failed. */
   readonly #failedUnfencings = new Set<NodeId>();
   /** The operators' requests that wait for the outcome of a fence. */
-  readonly #waiting: { readonly target: string; readonly respond: Respond }[] = [];
+  readonly #waiting: WaitingRequest[] = [];
   #isPrimary = false;
 
   constructor(config: ControllerConfig, incarnations: OpenIncarnations, emit: (effect: ControllerEffect) => void) {
@@ -117,7 +123,7 @@ export class Fences {
       const why = "it has restarted and was admitted again, so no fence is needed";
       this.#emit({ type: "fence-needless", target, why });
       const text = `${target} has restarted and was admitted again, so it was not fenced.`;
-      this.#respondToWaiting(target, { outcome: "done", text });
+      this.#respondToWaiting(target, () => ({ outcome: "done", text }));
     }
   }
 
@@ -126,13 +132,13 @@ export class Fences {
     this.#targets.delete(target);
     this.#remoteTargets.delete(target);
     const reason = `${target} has rejoined, so it was not fenced. Repeat the request to fence it anyway.`;
-    this.#respondToWaiting(target, { outcome: "refused", code: "node-is-up", reason });
+    this.#respondToWaiting(target, () => ({ outcome: "refused", code: "node-is-up", reason }));
   }
 
-  #respondToWaiting(target: string, outcome: RequestOutcome): void {
+  #respondToWaiting(target: string, outcomeOf: (action: FenceAction) => RequestOutcome): void {
     for (const waiting of this.#waiting.filter((candidate) => candidate.target === target)) {
       this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
-      waiting.respond(outcome);
+      waiting.respond(outcomeOf(waiting.action));
     }
   }
 
@@ -155,7 +161,7 @@ export class Fences {
       this.#fencedInThisTerm.set(node.id, incarnation);
       this.#emit({ type: "fenced", node: node.id, incarnation });
     }
-    this.#respondToWaiting(record.target, fenceResponse(record, ok));
+    this.#respondToWaiting(record.target, (action) => fenceResponse(action, record, ok));
   }
 
   /**
@@ -246,7 +252,7 @@ export class Fences {
       return;
     }
 
-    this.#waiting.push({ target, respond });
+    this.#waiting.push({ target, action, respond });
     const { timeoutMs } = this;
     const why = `${who} asked for it`;
     context.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
@@ -331,7 +337,13 @@ function formatFence(record: FenceRecord, ok: boolean, cib: Element): string {
     : `fencing of ${target} failed (${text}); its resources are not recovered until it is confirmed off. Repair the device, or power ${target} off and confirm it with "systole fence confirm ${target}"`;
 }
 
-function fenceResponse(record: FenceRecord, ok: boolean): RequestOutcome {
+/** A fence takes precedence over a request for "on", whichever came first. */
+function fenceResponse(requested: FenceAction, record: FenceRecord, ok: boolean): RequestOutcome {
+  if (requested === "on" && record.action !== "on") {
+    const reason = `${record.target} was being fenced, which takes precedence. To switch it on, repeat the request.`;
+    return { outcome: "refused", code: "fence-failed", reason };
+  }
+
   const text = outcomeText(record, ok);
   return ok ? { outcome: "done", text } : { outcome: "refused", code: "fence-failed", reason: text };
 }
