@@ -11,6 +11,8 @@ import { queryCib } from "../session.ts";
 
 /** The node waits at most half of this for its peers. */
 export const EVENTS_TIMEOUT_MS = 15_000;
+/** The number of pages of events is limited, because every node reads its whole history for each page. */
+const MAX_PAGES = 20;
 
 export interface EventQuery {
   /** Includes the members of a group or clone. */
@@ -43,4 +45,27 @@ export async function queryEvents(connection: Connection, query: EventQuery = {}
   // A deleted resource may still have events, so an unknown name is an error only if no event was found.
   if (place !== undefined && found.events.length === 0) orThrow(place);
   return found;
+}
+
+/** Reads the events page by page, from the newest back. The result's `sinceEpochMs` says how far it got. */
+export async function readEventHistory(connection: Connection, sinceEpochMs: number, toEpochMs: number) {
+  const silent = new Set<string>();
+  let events: ApiResult<"events">["events"] = [];
+  let untilEpochMs = toEpochMs;
+
+  for (let pages = 0; pages < MAX_PAGES && untilEpochMs >= sinceEpochMs; pages += 1) {
+    const query = { sinceEpochMs, untilEpochMs, limit: MAX_EVENTS };
+    const page = await connection.call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS });
+    for (const node of page.silent) silent.add(node);
+
+    const oldestMs = page.events[0]?.epochMs;
+    if (oldestMs === undefined || page.events.length < MAX_EVENTS)
+      return { events: [...page.events, ...events], silent, sinceEpochMs };
+
+    // The limit may have cut through the oldest millisecond, so the next page reads that again.
+    const newer = page.events.filter(({ epochMs }) => epochMs > oldestMs);
+    events = [...(newer.length > 0 ? newer : page.events), ...events];
+    untilEpochMs = newer.length > 0 ? oldestMs : oldestMs - 1;
+  }
+  return { events, silent, sinceEpochMs: untilEpochMs + 1 };
 }

@@ -4,19 +4,16 @@
 import { incidentsOf as incidentsOfEvents } from "../../advice/history/incidents/from-events/incidents.ts";
 import { findIncident, parseIncidentId } from "../../advice/history/incidents/ids.ts";
 import { incidentsOf } from "../../advice/history/incidents/incidents.ts";
-import type { HistoryEvent, Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
+import type { Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { Connection } from "../connection.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { readRecordIfKept } from "./availability.ts";
-import { EVENTS_TIMEOUT_MS } from "./events.ts";
+import { readEventHistory } from "./events.ts";
 
 const DEFAULT_RANGE_MS = 7 * 86_400_000;
-/** The number of pages of events is limited, because every node reads its whole history for each page. */
-const MAX_PAGES = 20;
 /** An incident's id contains the time of its first failure. Most incidents lie within this distance of that time. */
 const NEARBY_MS = 15 * 60_000;
 
@@ -88,7 +85,7 @@ export async function openIncidents(connection: Connection): Promise<IncidentSum
 
 async function readIncidents(connection: Connection, fromEpochMs: number, toEpochMs: number): Promise<IncidentList> {
   const wantedEpochMs = Math.max(0, fromEpochMs);
-  const { events, silent, sinceEpochMs } = await readHistory(connection, wantedEpochMs, toEpochMs);
+  const { events, silent, sinceEpochMs } = await readEventHistory(connection, wantedEpochMs, toEpochMs);
   const record = await readRecordIfKept(connection, wantedEpochMs);
   const status = await readStatus(connection);
   // Only a node of an older release omits `recordedBy`.
@@ -119,24 +116,4 @@ async function readIncidents(connection: Connection, fromEpochMs: number, toEpoc
 export function missingNodes({ nodes }: Pick<ClusterStatus, "nodes">, silent: Iterable<string>): string[] {
   const down = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
   return [...new Set([...down.map(({ name }) => name), ...silent])].sort();
-}
-
-/** Reads the events page by page, from the newest back. The result's `sinceEpochMs` says how far it got. */
-async function readHistory(connection: Connection, sinceEpochMs: number, toEpochMs: number) {
-  const silent = new Set<string>();
-  let events: readonly HistoryEvent[] = [];
-  let untilEpochMs = toEpochMs;
-  for (let pages = 0; pages < MAX_PAGES; pages += 1) {
-    const query = { sinceEpochMs, untilEpochMs, limit: MAX_EVENTS };
-    const page = await connection.call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS });
-    for (const node of page.silent) silent.add(node);
-    const oldestMs = page.events[0]?.epochMs;
-    if (oldestMs === undefined || page.events.length < MAX_EVENTS)
-      return { events: [...page.events, ...events], silent, sinceEpochMs };
-    // The limit may have cut through the oldest millisecond, so the next page reads that again.
-    const newer = page.events.filter(({ epochMs }) => epochMs > oldestMs);
-    events = [...(newer.length > 0 ? newer : page.events), ...events];
-    untilEpochMs = newer.length > 0 ? oldestMs : oldestMs - 1;
-  }
-  return { events, silent, sinceEpochMs: untilEpochMs + 1 };
 }
