@@ -103,7 +103,7 @@ export function cloneEdits(cib: Element, id: string, promotable: boolean, needed
   const place = findResource(cib, id);
   if ("refused" in place) return place;
 
-  const clone = [place.element, ...place.parents].find(({ name }) => name === "clone");
+  const clone = [place.element, ...place.parents].find(isClone);
   if (clone !== undefined) return promotionEdits(cib, clone, promotable);
   const parent = place.parents.at(-1);
   if (parent !== undefined) {
@@ -134,9 +134,15 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
   const place = findResource(cib, id);
   if ("refused" in place) return place;
   const optionTarget = metaTarget(place);
-  if (isTrue(readOption(optionTarget, "promotable")) === promotable) {
+  const isMaster = clone.name === "master";
+  if ((isMaster || isTrue(readOption(optionTarget, "promotable"))) === promotable) {
     return plan([], `"${id}" is ${promotable ? "promotable" : "an ordinary clone"} already.`);
   }
+  if (isMaster) {
+    const refused = `"${id}" is a <master> element, which is always promotable. Unclone it first, then clone it again.`;
+    return { refused, code: "refused" };
+  }
+
   const fresh = idMaker(cib);
   const puts = childrenNamed(clone, "primitive")
     .map((primitive) => (promotable ? withPromotedMonitor(primitive, fresh) : withoutMonitorRoles(primitive)))

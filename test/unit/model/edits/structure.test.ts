@@ -91,6 +91,14 @@ describe("regrouped resources", () => {
     assert.match(section(left, "constraints"), /rsc="web"/);
   });
 
+  test("a <master> counts as a promotable clone", () => {
+    const legacy = parseXml(formatXml(CIB).replaceAll("<clone ", "<master ").replaceAll("</clone>", "</master>"));
+    for (const id of ["cache", "cache-clone"]) {
+      assert.deepEqual(cloneEdits(legacy, id, true).edits, []);
+      assert.equal(cloneEdits(legacy, id, false).code, "refused");
+    }
+  });
+
   test("removing a clone keeps its constraints and an effective monitor", () => {
     const plain = after(CIB, uncloneEdits(CIB, "cache"));
     assert.match(section(plain, "constraints"), /id="cache-here" rsc="cache"/);
