@@ -12,6 +12,7 @@ function conforms(schema: unknown, value: unknown): boolean {
   if (Array.isArray(anyOf)) return anyOf.some((alternative) => conforms(alternative, value));
   if (Array.isArray(values)) return values.includes(value);
   if ("const" in schema) return value === schema["const"];
+  if (type === "null") return value === null;
   if (type === "integer") return Number.isInteger(value);
   if (type === "array") return Array.isArray(value) && value.every((element) => conforms(items, element));
   if (type !== "object") return typeof value === type;

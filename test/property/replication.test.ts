@@ -155,13 +155,14 @@ test("a standby has diverged if it went beyond the fork, or onto another branch"
 });
 
 test("the agents' small schema checker agrees with TypeBox", () => {
-  const role = Type.Union([Type.Literal("a"), Type.Literal("b")]);
+  const role = Type.Union([Type.Literal("a"), Type.Literal("b"), Type.Null()]);
   const schema = Type.Object({ role, term: Type.Optional(Type.Integer()), nodes: Type.Array(Type.String()) });
   const member = fc.oneof(fc.constantFrom("a", 1, 1.5, [], ["a"], [1]), fc.jsonValue());
   const near = fc.record({ role: member, term: member, nodes: member }, { requiredKeys: [] });
   const agrees = (value: unknown) => matchesSchema(schema, value) === Check(schema, value);
   fc.assert(fc.property(fc.oneof(near, fc.jsonValue()), agrees), { seed: 29, numRuns: runs(3_000) });
   assert.ok(matchesSchema(schema, { role: "a", nodes: ["n1"] }));
+  assert.ok(matchesSchema(schema, { role: null, nodes: [] }));
 });
 
 test("once commits wait, the floor rises at once if no replica is in sync, and otherwise when one has reached it", () => {
