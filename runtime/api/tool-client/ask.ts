@@ -48,8 +48,10 @@ node.setEncoding("utf8").on("data", (text: string) => {
     const refusal = /"error":.*"message":"(.*)"/.exec(line)?.[1];
     if (refusal !== undefined) fail(`The Systole node refused the request: ${refusal}`);
     const [, code] = /"code":(\d+)/.exec(line) ?? [];
-    const [, out = ""] = /"out":"([0-9a-f]*)"/.exec(line) ?? [];
-    const [, err = ""] = /"err":"([0-9a-f]*)"/.exec(line) ?? [];
+    const [, out] = /"out":"([0-9a-f]*)"/.exec(line) ?? [];
+    const [, err] = /"err":"([0-9a-f]*)"/.exec(line) ?? [];
+    if (code === undefined || out === undefined || err === undefined) continue;
+
     node.removeAllListeners().destroy();
     process.exitCode = Number(code);
     processOutput.data(Buffer.from(out, "hex").toString());

@@ -61,7 +61,7 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
     skip: existsSync(program) ? false : `${program} is missing`,
   }, async () => {
     const long = "ü\n".repeat(100_000);
-    answer = `{"id":1,"result":{"code":105,"out":"${hexadecimal(long)}","err":"${hexadecimal("no such thing\n")}"}}\n`;
+    answer = `{}\n{"id":1,"result":{"code":105,"out":"${hexadecimal(long)}","err":"${hexadecimal("no such thing\n")}"}}\n`;
     assert.deepEqual(await run(program, args), { code: 105, out: long, err: "no such thing\n" });
     const words = ["-v", 'ä "x"\n'].map(hexadecimal);
     const params = { quick: true, name: "crm_attribute", words, resource: hexadecimal("db:0") };
