@@ -40,8 +40,8 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   onStarted(node.log);
 
   let end = await node.ended;
-  while (end.restarts === true) {
-    node.log.write("warn", end.text, { code: "clock-set" });
+  while (end.restartCode !== undefined) {
+    node.log.write("warn", end.text, { code: end.restartCode });
     node = await node.restart();
     onRestarted(node);
     end = await node.ended;

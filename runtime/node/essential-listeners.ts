@@ -35,7 +35,8 @@ export function endIfOutdated(
     isAdmitted: () => host.standing !== undefined && (host.standing.primary || host.standing.view.members.length > 1),
     report: () => network.report(),
     timers: realTimers,
-    onOutdated: () => host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restarts: true }),
+    onOutdated: () =>
+      host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restartCode: "clock-set" }),
   });
   host.events.listen({ changed });
   return stop;
@@ -59,7 +60,8 @@ export function restartForOlderPeers(host: NodeHost): () => void {
     wasMember ||= runsServices(host.standing) || (host.standing?.view.members.length ?? 0) > 1;
   };
   const restart = (): void => {
-    if (!wasMember && !host.stopping) host.abandon({ code: EXIT.system, text, withServices: false, restarts: true });
+    if (wasMember || host.stopping) return;
+    host.abandon({ code: EXIT.system, text, withServices: false, restartCode: "node-too-old" });
   };
   return host.events.listen({
     changed,

@@ -1,5 +1,6 @@
 // The dependencies of `NodeHost` (node-host.ts), and the description of a node's end.
 
+import type { EventCode } from "../kernel/event-codes.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import type { NodeMachine } from "../services/node.ts";
@@ -42,6 +43,6 @@ export interface NodeEnd {
   readonly withServices: boolean;
   /** The node was removed from the cluster, or replaced. */
   readonly isRemoved?: boolean;
-  /** The process goes on with a new incarnation instead of exiting. */
-  readonly restarts?: boolean;
+  /** If set, the process goes on with a new incarnation instead of exiting, and logs `text` with this code. */
+  readonly restartCode?: EventCode;
 }
