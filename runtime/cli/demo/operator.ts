@@ -8,7 +8,7 @@ import { coordinatorOf } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
 import type { DemoCluster, DemoNode } from "./cluster.ts";
 import { demoConfiguration } from "./cluster-xml.ts";
@@ -26,9 +26,8 @@ export async function configure(cluster: DemoCluster, client: Connection): Promi
 /** Moves the web server to a node; undefined clears the move. */
 export async function placeWeb(client: Connection, node: string | undefined): Promise<void> {
   const { element } = await client.call("cib-query", {}, { timeoutMs: CHANGE_TIMEOUT_MS });
-  const edits = node === undefined ? clearEdits(element, "web") : moveEdits(element, "web", { to: node });
-  if ("refused" in edits) throw new SystoleError("not-found", edits.refused);
-  await change(client, edits.edits, node === undefined ? "let web run anywhere again" : `move web to ${node}`);
+  const { edits } = orThrow(node === undefined ? clearEdits(element, "web") : moveEdits(element, "web", { to: node }));
+  await change(client, edits, node === undefined ? "let web run anywhere again" : `move web to ${node}`);
 }
 
 /** Makes a change without the agent check, and waits until it is acknowledged. */
@@ -38,7 +37,7 @@ export async function change(client: Connection, edits: readonly CibEdit[], why:
     timeoutMs: CHANGE_TIMEOUT_MS,
   });
   if (outcome.outcome !== "done") {
-    throw new SystoleError("not-found", `The cluster did not accept the change to ${why}: ${outcome.reason}`);
+    throw refused("refused", `The cluster did not accept the change to ${why}: ${outcome.reason}`);
   }
 }
 

@@ -73,6 +73,11 @@ function logFile(_entry: Entry, settings: CorosyncSettings): Judgement {
 
 const JOURNAL = changed("The log goes to the journal: journalctl -u systole.");
 
+/** `logging.debug` may also be "trace". */
+export function wantsDebug(value: string | undefined): boolean {
+  return value !== undefined && !/^(off|no)$/i.test(value);
+}
+
 /** Whether Corosync logs only to a file. */
 export function wantsLogFile(settings: CorosyncSettings): boolean {
   return (
@@ -131,7 +136,8 @@ const OTHERS: Readonly<Record<string, Rule>> = {
   "nodelist.node.name": taken("This is the name of the node."),
   "nodelist.node.nodeid": nodeId,
   "nodelist.node.quorum_votes": taken('This is "votes" of the node.'),
-  "logging.debug": ({ value }) => (value === "off" || value === "no" ? IN_LOG : taken('"log.level" is debug.')),
+  "logging.debug": ({ value }) =>
+    wantsDebug(value) ? taken('"log.level" is debug.') : unneeded("This is off, as in Systole."),
   "logging.logfile": logFile,
   "logging.to_logfile": (entry, settings) =>
     isOn(entry.value) ? logFile(entry, settings) : unneeded("This is off, as in Systole."),

@@ -4,7 +4,7 @@ import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
-import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
+import { corosyncFindings, wantsDebug, wantsLogFile } from "./corosync-keys.ts";
 import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-settings.ts";
 import { keepCorosync } from "./corosync-transport.ts";
 import { type Imported, type ImportNote, taken } from "./findings.ts";
@@ -27,9 +27,8 @@ function quorumOf(settings: CorosyncSettings): ConfigFile["quorum"] {
 }
 
 function logOf(settings: CorosyncSettings): ConfigFile["log"] {
-  const debug = settings.value("logging.debug");
   const log = given({
-    level: debug === undefined || /^(off|no)$/i.test(debug) ? undefined : ("debug" as const),
+    level: wantsDebug(settings.value("logging.debug")) ? ("debug" as const) : undefined,
     file: wantsLogFile(settings) ? LOG_FILE : undefined,
   });
   return Object.keys(log).length === 0 ? undefined : log;

@@ -6,7 +6,8 @@ import { type IdMaker, idMaker, type Refused, resourcePlaces } from "./plan.ts";
 
 /** The error if `id` is invalid or taken. */
 export function refusedId(cib: Element, id: string, what = "resource"): Refused | undefined {
-  if (!ID.accepts(id)) return { refused: `A ${what} cannot be called "${id}": its name is ${ID.wanted}.`, code: "id" };
+  if (!ID.accepts(id))
+    return { refused: `The ${what} cannot be called "${id}": its name is ${ID.wanted}.`, code: "id" };
   if (resourcePlaces(cib).has(id)) return { refused: `There is a resource "${id}" already.`, code: "exists" };
   if (idMaker(cib)(id) === id) return undefined;
   return { refused: `Something else in the configuration has the id "${id}". Choose another name.`, code: "exists" };
