@@ -1,5 +1,6 @@
 // The scenarios. Each but `install`, `upgrade` and `gfs2` begins with a settled cluster of this build.
 
+import { releaseVersion } from "../../../runtime/os/version.ts";
 import type { Client } from "../../lab/client.ts";
 import { lines, mainPid, type Scene, sandboxGroups, served } from "./checks.ts";
 import { type Placement, primitives } from "./cluster.ts";
@@ -147,21 +148,29 @@ async function restart(scene: Scene): Promise<void> {
 }
 
 /**
- * The rolling upgrade of docs/operate/upgrade.md. The reboot then uses the new unit for services that the old node has
- * started.
+ * The rolling upgrade of docs/operate/upgrade.md. In its middle, each release loses its power, and the other takes
+ * over. The reboot then uses the new unit for services that the old node has started.
  */
 async function upgrade(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;
   await cluster.resume(RELEASE_DISKS);
-  await checks.whileWriting(async ({ active, passive }) => {
-    const services = await servicePids(active);
-    await cluster.onBoth((node) => installPackage(node, BUILD_PACKAGE));
-    for (const node of [passive, active]) await restartKeepingServices(scene, node);
-    checks.expect("the services are the same processes", (await servicePids(active)) === services);
-    await checks.controlGroups(active);
-  });
-  await checks.whileWriting((placement, client) => shutDown("reboot")(scene, placement, client));
+  for (const step of [upgradeOf("passive"), cutPower, cutPower, upgradeOf("active"), shutDown("reboot")])
+    await checks.whileWriting((placement, client) => step(scene, placement, client));
 }
+
+const upgradeOf =
+  (role: keyof Placement): Fault =>
+  async (scene, placement) => {
+    const { active, [role]: node } = placement;
+    const services = await servicePids(active);
+    await installPackage(node, BUILD_PACKAGE);
+    await restartKeepingServices(scene, node);
+
+    scene.checks.expect("the services are the same processes", (await servicePids(active)) === services);
+    const { version } = (await scene.cluster.status(node)).nodes.find(({ name }) => name === node.name) ?? {};
+    scene.checks.expect(`${node.name} runs this release`, version?.startsWith(releaseVersion()) === true, version);
+    if (node === active) await scene.checks.controlGroups(active);
+  };
 
 /**
  * The ordering is added after the start, so that only the node's own unit can prevent a cycle. It is gone after the

@@ -133,13 +133,6 @@ export async function writeNodeFiles(cluster: Cluster): Promise<void> {
   });
 }
 
-/** `cluster stop` of 0.1.0 can leave the watchdog armed, and the guest would reboot instead of powering off. */
-async function disarmAfterStop(node: Guest): Promise<void> {
-  const dropIn = "[Service]\nExecStopPost=-/bin/sh -c 'printf V >/dev/watchdog'\n";
-  await node.write("/run/systemd/system/systole.service.d/disarm.conf", dropIn);
-  await node.run("systemctl daemon-reload");
-}
-
 export async function prepareRelease(cluster: Cluster): Promise<void> {
   const { lab } = cluster;
   if (lab.hasSaved(RELEASE_DISKS)) return;
@@ -157,7 +150,6 @@ export async function prepareRelease(cluster: Cluster): Promise<void> {
   rmSync(source, { recursive: true });
   await cluster.resume("base");
   await cluster.onBoth((node) => installPackage(node, RELEASE_PACKAGE));
-  await cluster.onBoth(disarmAfterStop);
   await writeNodeFiles(cluster);
   await cluster.formed();
   await cluster.apply(configuration("disk"));

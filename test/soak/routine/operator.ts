@@ -4,11 +4,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
+import { LINKS } from "../../lab/network.ts";
 import type { Journal } from "../databases/journal.ts";
 import type { Workload } from "./clients.ts";
 import type { Drills } from "./drills.ts";
+import { POWER_LOSS } from "./power-loss.ts";
 import type { RemoteHosts } from "./remote-hosts.ts";
-import { identities, isInMaintenance, settled } from "./stack.ts";
+import { identities, isInMaintenance, replicating, settled } from "./stack.ts";
 import { type Observed, type Planned, unplanned } from "./verdict.ts";
 
 /**
@@ -88,6 +90,37 @@ export class Operator {
     return this.#stepOn(node, "a restart of the daemon", [], async () => this.remotes?.upgrade(node));
   }
 
+  /** Cuts a member's power, and boots it with `program` once the others serve the clients. */
+  async cutPower(node: ClusterNode, program: string): Promise<void> {
+    const cluster = this.#cluster;
+    const plug = (isPlugged: boolean): void => {
+      for (const link of LINKS.keys()) cluster.networks?.cable(node.id, link, isPlugged);
+    };
+    await replicating(cluster);
+
+    const what = `${node.name} loses power`;
+    this.#journal.note(what);
+    plug(false);
+    await cluster.powerOff(node);
+    await cluster.sh(node, POWER_LOSS);
+    this.#stopped = node;
+    await this.#observeLoss(what, node);
+
+    this.#journal.note(`${node.name} boots`);
+    plug(true);
+    this.#start(node, program);
+    await cluster.together(...this.nodes);
+    await replicating(cluster);
+    await this.#observeLoss(what, node);
+  }
+
+  /** Moves the primary database to the member, unless it is there. */
+  async promote(node: ClusterNode): Promise<void> {
+    if ((await replicating(this.#cluster)) === node) return;
+    await this.change(node, `systole resource move db-clone ${node.name} --promoted`);
+    await this.change(node, "systole resource clear db-clone");
+  }
+
   async step(what: string, plan: readonly Planned[], act: () => Promise<unknown>): Promise<void> {
     this.steps += 1;
     const named = plan.map(({ verb, subject }) => `${verb} ${subject}`).join(", ");
@@ -118,11 +151,14 @@ export class Operator {
     if (drills === undefined || drills.isNodeMissing || isInMaintenance(this.#cluster)) return;
     const victim = await drills.run(what, preferred);
     if (drills.isNodeMissing) return;
+    await this.#observeLoss(`${what}, then ${victim.name} lost`, victim);
+  }
 
+  /** Services may move and clients may fail, but only the victim may be fenced. */
+  async #observeLoss(what: string, victim: ClusterNode): Promise<void> {
     const { events } = await this.#observe();
-    for (const { kind, node: target, text } of events)
-      if (kind === "fence" && target !== victim.name)
-        this.#journal.finding(`${what}, then ${victim.name} lost: ${text}`);
+    for (const { kind, node, text } of events)
+      if (kind === "fence" && node !== victim.name) this.#journal.finding(`${what}: ${text}`);
   }
 
   /** Waits until the cluster has settled, and returns what has happened since the last call. */
@@ -157,8 +193,8 @@ export class Operator {
     this.#stopped = node;
   }
 
-  #start(node: ClusterNode): void {
-    this.#cluster.start(node);
+  #start(node: ClusterNode, program?: string): void {
+    this.#cluster.start(node, {}, program);
     this.#stopped = undefined;
   }
 

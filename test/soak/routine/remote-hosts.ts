@@ -4,16 +4,10 @@ import { ownerOf } from "../../../runtime/services/remote/node-state.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../../lab/cluster.ts";
 import { overlayMachines } from "../../lab/machines/overlay.ts";
 import { RemoteNodes } from "../../lab/remote-nodes.ts";
+import { POWER_LOSS } from "./power-loss.ts";
 
 /** What `remote add` sets. */
 export const DETECTION_MS = 5_000;
-
-/** Undoes what a real machine loses with its power. */
-const POWER_LOSS = `umount -q /srv/site || true
-ip -4 address flush dev eth0 secondary
-find /run -mindepth 1 -maxdepth 1 ! -name systole-nodes -exec rm -rf {} +
-install -d -o postgres -g postgres /run/postgresql
-rm -rf /dev/shm/*`;
 
 /** The service that runs on this node whenever it can. It starts at once, so it shows the cluster's share of a failover. */
 export function residentOf({ name }: ClusterNode): string {

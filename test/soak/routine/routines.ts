@@ -2,7 +2,9 @@
 // group runs.
 
 import type { Random } from "../../../runtime/sim/random.ts";
+import { PROGRAM } from "../../lab/cluster.ts";
 import { LINKS } from "../../lab/network.ts";
+import { LATEST_RELEASE, releaseProgram } from "../../releases.ts";
 import type { Operator } from "./operator.ts";
 import { PLUGIN } from "./stack.ts";
 
@@ -86,13 +88,25 @@ export const REMOTE_ROUTINES: Readonly<Record<string, Routine>> = {
 
 /**
  * The first upgrade from the latest release, as docs/operate/upgrade.md describes it. The stack has its default
- * stickiness.
+ * stickiness. While both releases run, the primary database loses its power: first on an old member, then on a new one.
  */
 export async function upgradeFromRelease(operator: Operator, random: Random): Promise<void> {
   await operator.run(
     random.pick(operator.nodes),
     "systole cib query | systole cib verify -; systole cib query > /srv/cib.xml; systole simulate --xml-file /srv/cib.xml --run",
   );
-  for (const node of random.shuffled(operator.nodes)) await operator.upgrade(node);
+
+  const members = random.shuffled(operator.nodes);
+  for (const [index, node] of members.entries()) {
+    await operator.upgrade(node);
+    // With remote nodes, each step has its drill.
+    const last = members.at(-1);
+    if (operator.remotes !== undefined || last === undefined || node === last) continue;
+
+    const [victim, program] = index === 0 ? [last, releaseProgram(LATEST_RELEASE)] : [node, PROGRAM];
+    await operator.promote(victim);
+    await operator.cutPower(victim, program);
+  }
+
   for (const node of operator.remotes?.nodes ?? []) await operator.upgradeDaemon(node);
 }

@@ -175,9 +175,12 @@ export async function settled(cluster: Cluster, members = cluster.nodes): Promis
   await cluster.runs(witness, "web");
 }
 
-/** Resolves when every standby could take over, too. In maintenance nothing renews the promotion scores. */
-export async function replicating(cluster: Cluster): Promise<void> {
-  await promotedOn(cluster, cluster.node("n1"), cluster.nodes.length);
+/**
+ * Resolves with the primary's node when every standby could take over, too. In maintenance nothing renews the promotion
+ * scores.
+ */
+export function replicating(cluster: Cluster): Promise<ClusterNode> {
+  return promotedOn(cluster, cluster.node("n1"), cluster.nodes.length);
 }
 
 /** By service: where it runs and as which process, read from the machines and not from the cluster. */
