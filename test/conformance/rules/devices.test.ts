@@ -6,6 +6,7 @@
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
 import { conformFenceDevice, createFakeWorld, type ScriptedFetch, type ScriptedRun } from "systole/sdk/testing";
+import { LATEST_EDITION } from "../../../sdk/testing/conformance/report.ts";
 import {
   COMMAND_STYLES,
   type Ctx,
@@ -17,6 +18,7 @@ import {
 } from "./styles.ts";
 
 const NAMES = ["victim", "bystander"];
+const STRICTER_EDITIONS = [2, LATEST_EDITION.edition];
 
 /**
  * A hypervisor with an HTTP interface, a command and a text protocol. `isSimple`: it reports every unknown machine as
@@ -85,9 +87,10 @@ function testAll<Tools>(
           setPower: async (target, want, ctx) => void (await setPower(target, want, tools(ctx))),
           ...(check && { check: (ctx: Ctx) => check(tools(ctx)) }),
         });
-        // A bug must fail even in edition 1 of the rules, and a harmless variant must pass the stricter edition 2.
-        const edition = variant.broken === undefined ? 2 : 1;
-        expectReport(await conformFenceDevice(device, { edition, world: () => hypervisor(variant.isSimple) }), variant);
+        // A bug must fail even in edition 1 of the rules, and a harmless variant must pass the stricter editions.
+        const editions = variant.broken === undefined ? STRICTER_EDITIONS : [1];
+        const world = () => hypervisor(variant.isSimple);
+        for (const edition of editions) expectReport(await conformFenceDevice(device, { edition, world }), variant);
       });
   });
 }
