@@ -6,6 +6,7 @@ import { arch, availableParallelism, cpus, release, totalmem } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { requires } from "../../lab/requires.ts";
+import { chromiumMissing } from "../../process/web/browser.ts";
 import { PROGRAMS } from "./steps.ts";
 
 export const PROJECT = join(import.meta.dirname, "../../..");
@@ -16,7 +17,7 @@ const SAMPLE_MS = 1_000;
 
 /** What the benchmarks need and do not find, or false. */
 export function machineMissing(): string | false {
-  return requires("namespaces", "../shared/lab", PROGRAMS);
+  return requires("namespaces", "../shared/lab", PROGRAMS) || chromiumMissing;
 }
 
 function cpuTicks(): { readonly idle: number; readonly all: number } {

@@ -42,12 +42,11 @@ export const LEFT_OUT: Readonly<Record<string, string>> = {
   "web, failover with open consoles": "it needs many runs to tell a difference from noise",
 };
 
-/** With their Debian packages. */
+/** With their Debian packages. The browser is not listed, because either of two programs will do. */
 export const PROGRAMS: Readonly<Record<string, string>> = {
   arping: "iputils-arping",
   bwrap: "bubblewrap",
   cc: "gcc",
-  chromium: "chromium",
   chrt: "util-linux",
   corosync: "corosync",
   crm_simulate: "pacemaker-cli-utils",
