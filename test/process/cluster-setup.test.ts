@@ -140,7 +140,7 @@ test("a two-node cluster shrinks to one while its service keeps running, and the
   await eventually(async () => /quorum \(1 of 1 votes\) /.test(await does(1, "status")), "a view of n1 alone");
   assert.match(await does(1, "status"), /quorum \(1 of 1 votes\)[\s\S]*web .*Started n1/);
   await does(1, "member", "remove", "n2");
-  assert.match((await run(2, ...join)).err, /belongs to a cluster.* delete /);
+  assert.match((await run(2, ...join)).err, /belongs to a cluster.*"systole cluster destroy --dir /);
   rmSync(directory(2), { recursive: true });
   assert.match(await does(2, ...join), /which has 2 nodes here/);
 });
