@@ -200,7 +200,7 @@ test("a change that needs a stop is warned of", async () => {
   const before = site.node(1).machine.cib;
   site.configure({ isStandby: true });
 
-  const dangers = await dangersOf({ before, after: site.node(1).machine.cib });
+  const dangers = await dangersOf({ before, after: site.node(1).machine.cib }, undefined);
   assert.deepEqual(
     dangers.map(({ code }) => code),
     ["stop-fails"],

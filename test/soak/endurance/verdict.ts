@@ -87,7 +87,7 @@ export function passes({ verdict }: Series): boolean {
 
 /** Adds up the threads that have lasted throughout. One that exits frees its heap. */
 function withLiveHeap(samples: readonly Sample[]): Sample[] {
-  const measured = samples.flatMap(({ heaps }) => heaps ?? []);
+  const measured = samples.flatMap(({ heaps }) => (heaps === undefined ? [] : [heaps]));
   const threads = Object.keys(measured[0] ?? {}).filter((thread) => measured.every((heaps) => thread in heaps));
 
   return samples.map(({ heaps, ...sample }) => {

@@ -37,7 +37,7 @@ async function valuesOn(disk: MemoryDisk): Promise<string[]> {
 }
 
 function threeNodes(t: TestContext) {
-  const network = rpcNetwork(3, { levelOf: () => 6 });
+  const network = rpcNetwork(3);
   const log = { cib: CIB, members: [1, 2, 3], beforeCommit: async (): Promise<void> => undefined };
 
   const publish = (cib = log.cib): void => {

@@ -181,7 +181,7 @@ const DEPARTURES: Record<string, Record<"leave" | "resume", (cluster: RemoteClus
     resume: (cluster) => change(cluster, [role("Started")]),
   },
   daemon: {
-    leave: (cluster) => cluster.tellDaemon({ type: "shutdown" }),
+    leave: (cluster) => cluster.tellDaemon({ type: "shutdown", keepsServices: false }),
     resume: (cluster) => cluster.startDaemon(),
   },
 };
