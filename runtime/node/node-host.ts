@@ -102,7 +102,7 @@ export class NodeHost {
     });
     serveActivity(this.rpc, machine);
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
-    this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, () => powers.readPatiently());
+    this.#powerMonitor = createPowerMonitor(this.rpc, machine, this.#recorder, () => powers.readPatiently());
     serveObservations(this.rpc, { ...deps, powers, monitor: this.#powerMonitor });
 
     this.#unfencing = new UnfencingDevices({

@@ -3,7 +3,6 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
-import type { NodeId } from "../../kernel/membership/view.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs } from "../../os/clock.ts";
 import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.ts";
@@ -14,6 +13,7 @@ import { areStorageDevices, formatLostKey, mustReadOn } from "../../services/fen
 import type { OwnEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
+import type { PeerRpc } from "../rpc/peer-rpc.ts";
 
 /** The delay of the first check. Right after a start the devices are busy, and the other nodes are starting too. */
 const FIRST_CHECK_MS = 60_000;
@@ -31,8 +31,11 @@ export interface PowerMonitorDeps {
   readonly timers: Pick<Timers, "after">;
   /** Whether this node may be needed to fence another one. */
   readonly isNeeded: () => boolean;
-  /** Whether the device must report this node as on, because it is a member of the view. */
-  readonly isOn: (node: string, device: string) => boolean;
+  /**
+   * Whether the device must report this node as on, because it is a member that responds now. Membership alone is no
+   * proof: a node that has lost its power stays in the view for the detection time.
+   */
+  readonly isOn: (node: string, device: string) => Promise<boolean>;
   readonly isStorage: (device: string) => boolean;
   /** Whether the machine that a device reports is this node's own. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
@@ -123,9 +126,10 @@ export class PowerMonitor {
       this.#mayReadEarly = false;
       const isNeeded = this.#options.isNeeded();
       const checked = isNeeded ? this.#options.read() : Promise.resolve([]);
-      void checked.then((readings) => {
+      void checked.then(async (readings) => {
+        const reasons = await Promise.all(readings.map((reading) => this.#failureOf(reading)));
         if (this.#isStopped) return;
-        this.#update(readings);
+        this.#update(readings, reasons);
         this.#mayReadEarly = delayMs > EARLY_CHECK_MS || !this.#hasChecked;
         this.#hasChecked ||= isNeeded;
         this.#scheduleCheck(this.#failing.size > 0 ? RETRY_INTERVAL_MS : CHECK_INTERVAL_MS);
@@ -133,11 +137,12 @@ export class PowerMonitor {
     });
   }
 
-  #update(readings: readonly PowerReading[]): void {
+  /** `reasons` tells for each reading why it counts as a failure. */
+  #update(readings: readonly PowerReading[], reasons: readonly (string | undefined)[]): void {
     const keyOf = ({ device, node }: PowerReading): string => `${device} ${node}`;
     const failing = new Map<string, Failure>();
-    for (const reading of readings) {
-      const reason = this.#failureOf(reading);
+    for (const [index, reading] of readings.entries()) {
+      const reason = reasons[index];
       if (reason !== undefined) failing.set(keyOf(reading), { reading, reason });
     }
     for (const [key, { reading, reason }] of failing) {
@@ -154,14 +159,14 @@ export class PowerMonitor {
   }
 
   /** Undefined if the reading is fine, or was skipped for lack of time. */
-  #failureOf(reading: PowerReading): string | undefined {
+  async #failureOf(reading: PowerReading): Promise<string | undefined> {
     const { problem, node, device, machine } = reading;
     const { isOwn, isOn, isStorage, self } = this.#options;
     // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
       return `it would power off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
 
-    const rating = rateReading(reading, isOn(node, device));
+    const rating = rateReading(reading, reading.power === "off" && (await isOn(node, device)));
     if (rating === "wrongly-off" && isStorage(device)) return formatLostKey(device, node);
     if (rating === "wrongly-off")
       return "it reports a running node as off. If the node runs on another supply, power this one on. Otherwise check its pcmk_host_map.";
@@ -174,18 +179,19 @@ export class PowerMonitor {
 }
 
 export function createPowerMonitor(
-  self: NodeId,
+  rpc: Pick<PeerRpc, "self" | "call">,
   node: NodeMachine,
   events: NodeEvents,
   read: PowerMonitorDeps["read"],
 ): PowerMonitor {
   return new PowerMonitor({
-    self: events.nameOf(self),
+    self: events.nameOf(rpc.self),
     timers: realTimers,
     isNeeded: () => node.standing?.primary === true && propertiesOf(node.cib, momentNow()).fencingEnabled,
-    isOn: (name, device) => {
+    isOn: async (name, device) => {
       const member = node.standing?.view.members.find(({ id }) => events.nameOf(id) === name);
-      return member !== undefined && mustReadOn(node.cib, device, member.id);
+      if (member === undefined || !mustReadOn(node.cib, device, member.id)) return false;
+      return (await rpc.call(member.id, "links", {})) !== undefined;
     },
     isStorage: (device) => areStorageDevices(node.cib, device),
     isOwn: isThisMachine,

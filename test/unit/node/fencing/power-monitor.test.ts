@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PowerMonitor } from "../../../../runtime/node/fencing/power-monitor.ts";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { createPowerMonitor, PowerMonitor } from "../../../../runtime/node/fencing/power-monitor.ts";
 import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 
 const reading = (node: string, nextReading: Partial<PowerReading>): PowerReading => ({
@@ -29,7 +30,7 @@ test("a failed reading is reported once, and so is the recovery; in between it i
       },
     },
     isNeeded: () => isNeeded,
-    isOn: (name) => name === "n2",
+    isOn: async (name) => name === "n2",
     isStorage: (device) => device === "disk",
     isOwn: ({ uuid }) => uuid === "one",
     read: async () => readings,
@@ -75,7 +76,7 @@ test("a successful call triggers an immediate recheck of a failing device, but n
   const monitor = new PowerMonitor({
     self: "n1",
     isNeeded: () => true,
-    isOn: () => true,
+    isOn: async () => true,
     isOwn: () => false,
     emit: () => {},
     timers: {
@@ -115,7 +116,7 @@ test("a node reads soon after its start, and when a failed reading is outdated, 
   const monitor = new PowerMonitor({
     self: "n1",
     isNeeded: () => isNeeded,
-    isOn: () => true,
+    isOn: async () => true,
     isStorage: () => false,
     isOwn: () => false,
     emit: () => {},
@@ -142,4 +143,25 @@ test("a node reads soon after its start, and when a failed reading is outdated, 
   nextReading = { power: "on" };
   for (let round = 0; round < 2; round += 1) await askAndFire();
   assert.deepEqual(waits, [60_000, 3_000, 3_000, 60_000, 3_000, 60_000, 60_000]);
+});
+
+test('"off" is held against a device only if the member still responds', async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const members = [{ id: 1 }, { id: 2 }, { id: 3 }];
+  const machine = { cib: element("cib"), standing: { primary: true, view: { members } } };
+  // n3 has just lost its power, and is still in the view.
+  const rpc = { self: 1, call: async (id) => (id === 3 ? undefined : {}) };
+  const events = { nameOf: (id) => `n${id}`, add: () => {} };
+  const read = async () => [reading("n2", { power: "off" }), reading("n3", { power: "off" })];
+
+  const monitor = createPowerMonitor(rpc, machine, events, read);
+  monitor.start();
+  t.mock.timers.tick(60_000);
+  await new Promise((resolve) => setImmediate(resolve));
+  monitor.stop();
+
+  assert.deepEqual(
+    monitor.problems.map((problem) => problem.match(/\bn[23]\b/g)),
+    [["n2"]],
+  );
 });
