@@ -34,6 +34,7 @@ import {
   recordOf,
 } from "./fence.ts";
 import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
+import { LateCutOffs } from "./late-cut-offs.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
 import { tryMergeRequest, type UsableLevels, usableLevels } from "./levels.ts";
 import { FencerPeers } from "./peers.ts";
@@ -57,6 +58,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly #fences = new Map<string, Fence>();
   readonly #records = new FenceRecords();
   readonly #fenced = new FencedNodes(this.trust);
+  readonly #lateCutOffs = new LateCutOffs();
   readonly #callers: Callers;
   readonly #causes: FenceCauses;
   readonly #powerOns: PowerOns;
@@ -99,7 +101,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   deadlineMs(): number | undefined {
     let first = this.#powerOns.deadlineMs(this.#nowMs);
-    for (const fence of this.#fences.values()) first = earliest(first, fence.wakeMs, fence.switching?.deadlineMs());
+    for (const fence of [...this.#fences.values(), ...this.#lateCutOffs.all])
+      first = earliest(first, fence.wakeMs, fence.switching?.deadlineMs());
     return first;
   }
 
@@ -183,13 +186,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   get #users(): readonly DeviceUser[] {
-    return [...this.#fences.values(), ...this.#powerOns.all];
+    return [...this.#fences.values(), ...this.#powerOns.all, ...this.#lateCutOffs.all];
   }
 
   /** Advances all fences to a fixed point: one that frees a device may let another begin. */
   #advance(): void {
     do {
       this.#powerOns.collect();
+      this.#lateCutOffs.collect();
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
         if (!this.#isPrimary && fence.want === "on" && isStorageLevel(levelOf(fence))) this.#refuseUnfencing(fence);
@@ -311,13 +315,13 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   /**
-   * Starts the fence's current device. The fence stays queued while the device is busy, or while an earlier "on" for
-   * the target is under way.
+   * Starts the fence's current device. The fence stays queued while the device is busy, or while an earlier
+   * command for the target could undo it.
    */
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
     const device = currentEntry(fence)?.device;
-    if (device === undefined || this.#powerOns.awaitsSuperseded(target)) return;
+    if (device === undefined || this.#powerOns.awaitsSuperseded(target) || this.#lateCutOffs.delays(fence)) return;
 
     const blockers = blockingUsers(this.#users, device, want);
     // A power-off preempts a power-on.
@@ -534,7 +538,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   #drop(target: string, why: string): void {
     const fence = this.#fences.get(target);
     if (fence === undefined) return;
-    fence.switching?.abort(why);
+    this.#lateCutOffs.finishOrAbort(fence, why);
     if (fence.requested !== undefined) this.#causes.withdraw(target);
     this.#fences.delete(target);
     this.#note(target, why, "warning");

@@ -78,6 +78,8 @@ export class Cluster implements PluginWorld {
   readonly agentMs = new Map<string, number>();
   /** What a device does; by device id. */
   readonly devices = new Map<string, DeviceBehaviour>();
+  /** A device carries out an "off" this late, even if the call was aborted. */
+  offLagMs: number | undefined;
   /** Nodes that a device in mode "cuts" has unfenced. */
   readonly letIn = new Set<string>();
   /** The start records that a new incarnation finds. */
@@ -342,8 +344,13 @@ export class Cluster implements PluginWorld {
       const tookMs = this.agentMs.get(`${call.verb} ${call.resource.id}`) ?? AGENT_MS;
       if (outcome !== "hang") back(tookMs, { type, kind, id: call.id, outcome });
     } else if (effect.kind === "fence-device") {
-      const outcome = callDevice(this, node, effect.call);
-      if (outcome !== "hang") back(DEVICE_MS, { type, kind: effect.kind, id: effect.call.id, outcome });
+      const { kind, call } = effect;
+      const perform = () => {
+        const outcome = callDevice(this, node, call);
+        if (outcome !== "hang") back(DEVICE_MS, { type, kind, id: call.id, outcome });
+      };
+      if (call.want === "off" && this.offLagMs !== undefined) this.after(this.offLagMs, perform);
+      else perform();
     } else if (effect.kind === "alert") {
       const outcome = this.onAlertCall?.(node.name, effect.call) ?? { outcome: "done" };
       if (outcome !== "hang") back(ALERT_MS, { type, kind: effect.kind, id: effect.call.id, outcome });

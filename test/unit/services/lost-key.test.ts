@@ -97,6 +97,24 @@ for (const remedy of ["a reboot", "a confirmation"]) {
   });
 }
 
+test("a cut-off that lands after the reboot of its target does not remove the new key", () => {
+  const cluster = new StorageCluster();
+  const sinceMs = cluster.nowMs;
+  cluster.offLagMs = 2.5 * SETTLE_MS;
+  cluster.kill(2);
+  cluster.settle([1, 3]);
+
+  cluster.boot(2);
+  cluster.settle(ALL);
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual(
+    cluster.actions.filter(({ atMs, by }) => atMs >= sinceMs && by !== undefined).map(({ action }) => action),
+    ["cut-off", "let-in"],
+  );
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+  assert.ok(cluster.letIn.has("n2") && !cluster.isMarked);
+});
+
 test("a confirmation does not excuse a later loss of the key", () => {
   const cluster = afterUnrecordedCutOff();
   assertEndsUnregistered(cluster);
