@@ -18,6 +18,7 @@ import {
   snapshotOf,
 } from "../advice/forecast/fixtures.ts";
 import type { Cluster } from "./cluster.ts";
+import { ALL, deletion, StorageCluster } from "./storage-cluster.ts";
 
 const SETTLE_MS = 60_000;
 const RESOURCES = [{ name: "resources" }];
@@ -103,6 +104,25 @@ test("while the fence waits, only that resource is blocked, and the status says 
   cluster.view([1, 2, 3]);
   settle(cluster);
   assert.deepEqual([fenced(cluster), cluster.where("other").length], [["n2"], 1]);
+});
+
+test("a node that returns without a reboot after storage fencing does not end the wait", () => {
+  const cluster = new StorageCluster();
+  cluster.cutOff();
+  cluster.node(2).services.clear();
+  const [holder = ""] = cluster.where("web");
+  failStops(cluster, "web");
+  cluster.change(deletion("constraints", "rsc_location", "l"), deletion("resources", "group", "stack"));
+  assert.match(cluster.xml(1), /systole-fence-waits="quorum"/);
+
+  cluster.start(2);
+  cluster.settle(ALL);
+  cluster.settle([1, 3]);
+  assert.ok(cluster.letIn.has(holder));
+
+  cluster.boot(2);
+  cluster.settle(ALL);
+  assert.ok(!cluster.letIn.has(holder));
 });
 
 test("an explicit on-fail=fence does not wait", () => {

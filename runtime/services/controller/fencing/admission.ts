@@ -186,8 +186,12 @@ export class Admission {
       return isHeldByMaintenance(cib(), configuration(), `${id}`) ? "maintenance" : undefined;
     };
     const due = alive.filter((member) => this.#faultOf(member) !== undefined && holdOn(member) === undefined);
-    // One fence at a time: the one under way, or else one that is due. The coordinator goes last.
-    const first = alive.find(({ id }) => fences.isFencing(id)) ?? due.find(({ id }) => id !== config.self) ?? due[0];
+    // One fence at a time: the one under way, or else one that is due. The coordinator goes last. The fence of a member
+    // that was cut off from its storage is under way until it has left again, with its vote.
+    const underWay =
+      alive.find(({ id }) => fences.isFencing(id)) ??
+      alive.find(({ id, incarnation }) => cutOffBefore(cib(), id, incarnation) !== undefined);
+    const first = underWay ?? due.find(({ id }) => id !== config.self) ?? due[0];
 
     return (member) => {
       if (fences.isFencing(member.id) || this.#isOff(member)) return undefined;
