@@ -69,7 +69,7 @@ export class Computer implements NodeFacts {
   staysStopped = false;
   /** An operator has uninstalled Systole and removed the node from the files. */
   isRetired = false;
-  /** Its store was wiped, and it has not been in a primary view since. */
+  /** Its store was wiped or restored, and it has not been in a primary view since. */
   isNew = false;
   /** It stays off, whatever its fence device does. */
   isUnplugged = false;
@@ -201,6 +201,7 @@ export class Computer implements NodeFacts {
   restore(backup: LogSnapshot): void {
     this.#plan += 1;
     this.staysStopped = true;
+    this.isNew = true;
     this.disk.interrupt(false);
     this.#restoring = { backup };
   }

@@ -1,12 +1,13 @@
 // Tests that the simulator repairs all its faults at the end of a run, and also powers on the nodes that the cluster
-// fences afterwards.
+// fences afterwards. It damages no more stores than the cluster survives.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../runtime/sim/random.ts";
-import { drawDials } from "./dials.ts";
+import { drawDials, NO_FAULTS } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import { kernelLayer } from "./layers/kernel.ts";
+import { Scenario } from "./scenario.ts";
 import { Trace } from "./trace.ts";
 import { World } from "./world.ts";
 
@@ -35,4 +36,26 @@ test("nodes fenced after the faults are powered on again soon, even if that is a
     await pass(SOON_MS);
     assert.deepEqual(off(), []);
   }
+});
+
+test("no store is lost until a restored node has been in a primary view", async () => {
+  const setup = { backend: "datagrams", quorum: "majority", fencing: "power" } as const;
+  const onlyLostStores = { faultWeights: { ...NO_FAULTS, "store-lost": 1 }, faultIntervalMs: 1_000 };
+  const scenario = new Scenario({ seed: 0, nodes: 3, setup, turn: (dials) => ({ ...dials, ...onlyLostStores }) });
+  const { world } = await scenario.found();
+  const node = world.members[2] ?? assert.fail();
+  const backup = node.life?.brain.stored ?? assert.fail();
+  node.staysStopped = true;
+  node.life?.input({ type: "shutdown" });
+  await scenario.pass(SOON_MS, () => node.life === undefined);
+  node.restore(backup);
+
+  const faults = new Faults(world, new Random("faults"));
+  faults.begin();
+  await scenario.pass(5_000);
+  assert.equal(faults.counts["store-lost"], 0);
+
+  node.resume();
+  await scenario.pass(SOON_MS, () => faults.counts["store-lost"] > 0);
+  assert.equal(faults.counts["store-lost"], 1);
 });

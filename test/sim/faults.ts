@@ -333,7 +333,7 @@ export class Faults {
     const damagedCount = this.#damaged.size + (this.#damaged.has(node) ? 0 : 1);
     const { members, dials, fewestVoters } = this.#world;
     // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node
-    // which an engine expects.
+    // which an engine expects, or a restored one.
     if (this.#world.hasRemovedVoter) return false;
     if (members.some(({ isRetired }) => isRetired) || this.#inUse().some(({ isNew }) => isNew)) return false;
     // A member may be removed before it has caught up.
