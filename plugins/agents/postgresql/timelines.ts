@@ -46,24 +46,27 @@ export async function newestHistory(ctx: Ctx): Promise<string> {
  * has fetched that of a point-in-time recovery. PostgreSQL then refuses to start, unless it is pinned to its own
  * timeline.
  */
-export async function isLeftBehind(ctx: Ctx, { database, checkpoint, needed }: Control): Promise<boolean> {
+export async function isLeftBehind(ctx: Ctx, { checkpoint, needed }: Control): Promise<boolean> {
   const history = await newestHistory(ctx);
   // `needed` is the point up to which recovery must replay to be consistent, with offset 0 if there is none.
   const points = [checkpoint, ...(needed.offset > 0 ? [needed] : [])].filter((point) => point.history < history);
   if (points.length === 0) return false;
 
-  const { ancestors } = await withAncestors(ctx, { database, history, offset: 0 });
+  const ancestors = await readAncestors(ctx, history);
   const isAncestor = (point: Point) =>
-    ancestors?.some((end) => end.history === point.history && end.offset >= point.offset);
-  return ancestors !== undefined && !points.every(isAncestor);
+    ancestors.some((end) => end.history === point.history && end.offset >= point.offset);
+  return ancestors.length > 0 && !points.every(isAncestor);
 }
 
-/** Adds what the timeline's history file says. */
-export async function withAncestors(ctx: Ctx, position: Position): Promise<Position> {
-  if (position.history === FIRST_HISTORY) return position;
+/** All ancestors of a timeline, from its history file. */
+async function readAncestors(ctx: Ctx, history: string): Promise<readonly Point[]> {
+  if (history === FIRST_HISTORY) return [];
+  return parseHistory(await textOf(userFiles(ctx), `${ctx.params.dataDirectory}/pg_wal/${history}.history`));
+}
 
-  const file = `${ctx.params.dataDirectory}/pg_wal/${position.history}.history`;
-  const ancestors = parseHistory(await textOf(userFiles(ctx), file));
+/** Adds the nearest ancestors of the position's timeline. */
+export async function withAncestors(ctx: Ctx, position: Position): Promise<Position> {
+  const ancestors = await readAncestors(ctx, position.history);
   return ancestors.length === 0 ? position : { ...position, ancestors: ancestors.slice(-MAX_ANCESTORS) };
 }
 

@@ -179,6 +179,15 @@ test("a standby whose data the newest history file excludes starts in its own ti
   assert.equal(lastOption(), "--hot_standby=on");
 });
 
+test("a standby is not pinned if its last checkpoint lies many timelines back", async () => {
+  const forks = Array.from({ length: 20 }, (_, index) => `${index + 1}\t0/${300 + index}`).join("\n");
+  const standby = standbyOf({ history: "00000015", inSync: [] }, { history: "00000015", forks });
+  standby.world.files.set("/data/pg_wal/00000015.history", `${forks}\n`);
+
+  await spec.start(standby.context());
+  assert.equal(standby.world.daemon()?.args.at(-1), "--hot_standby=on");
+});
+
 test("a standby creates its slot on a primary that was promoted by hand, before it follows", async () => {
   const standby = standbyOf({ primary: "node3", followers: ["node1"] }, { forks: "1\t0/200" });
   await spec.start(standby.context());
