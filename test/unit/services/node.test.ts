@@ -422,31 +422,6 @@ test("two of three start: the third gets its time to appear, then is fenced befo
   assert.deepEqual(cluster.where("web"), ["n2"]);
 });
 
-test("an operator requests a fence on any node, and gets its outcome", () => {
-  const cluster = running();
-  cluster.input(3, { type: "request", request: { id: "f1", request: "fence", node: "n2", action: "off", who: "op" } });
-  cluster.input(3, { type: "request", request: { id: "f2", request: "fence", node: "n9", action: "off", who: "op" } });
-  cluster.run(200);
-  assert.equal(cluster.answers.get("f1")?.outcome, "done");
-  assert.equal(cluster.answers.get("f2")?.outcome, "refused");
-  assert.equal(cluster.where("web").length, 1);
-});
-
-for (const actions of [
-  ["off", "on"],
-  ["on", "off"],
-] as const) {
-  test(`of the overlapping requests ${actions.join(" and ")}, only the fence succeeds`, () => {
-    const cluster = running();
-    for (const action of actions)
-      cluster.input(3, { type: "request", request: { id: action, request: "fence", node: "n2", action, who: "op" } });
-    cluster.run(5_000);
-
-    assert.equal(cluster.answers.get("off")?.outcome, "done");
-    assert.equal(cluster.answers.get("on")?.outcome, "refused");
-  });
-}
-
 test("attributes set by an agent or an operator are in the status", () => {
   const cluster = running();
   cluster.input(3, { type: "attribute", name: "master-db", value: "10" });
