@@ -24,6 +24,7 @@ import {
 } from "../../remote/node-state.ts";
 import type { OwnershipTerms } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
+import type { OperationSync } from "../transition/operation-sync.ts";
 import type { PendingOperations } from "../transition/pending-operations.ts";
 import { recordLoss } from "./absence.ts";
 import { Addresses } from "./addresses.ts";
@@ -46,6 +47,7 @@ interface Attempt extends Session {
 
 export class Ownership {
   readonly #pending: PendingOperations;
+  readonly #sync: OperationSync;
   readonly #addresses = new Addresses();
   /** By node, from the last plan: the members that may own the node, and its detection time. */
   #terms: ReadonlyMap<string, OwnershipTerms> = new Map();
@@ -54,8 +56,9 @@ export class Ownership {
   readonly #ownerlessSinceMs = new Map<string, number>();
   #checkAtMs: number | undefined;
 
-  constructor(pending: PendingOperations) {
+  constructor(pending: PendingOperations, sync: OperationSync) {
     this.#pending = pending;
+    this.#sync = sync;
   }
 
   get deadlineMs(): number | undefined {
@@ -223,9 +226,16 @@ export class Ownership {
     revoke(name, context);
   }
 
+  /**
+   * Ends a search, and removes its record. The record stays while the owner repeats its reports in a new view: first
+   * its attach, and then any silence, which continues from the record.
+   */
   endSearch(name: string, context: ControllerContext): void {
     this.#searches.delete(name);
-    updateState(name, SILENCE, undefined, context);
+
+    const owner = this.#sync.isOver ? undefined : liveOwner(name, context);
+    if (owner !== undefined && this.#sync.awaits(owner.member)) this.#checkBy(context.nowMs + CHECK_INTERVAL_MS);
+    else updateState(name, SILENCE, undefined, context);
   }
 
   #attempts(): Attempt[] {

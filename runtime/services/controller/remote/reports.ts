@@ -121,7 +121,7 @@ function silent(
   { writer, nowMs }: ControllerContext,
 ): void {
   const search = new Search(silentMs, allowedMs, nowMs);
-  search.resume(owner, remoteState(writer.lastCommitted, remote)?.attributes[SILENCE]);
+  search.resume(owner, remoteState(writer.working, remote)?.attributes[SILENCE]);
   // An announced restart is allowed more time than the detection time.
   search.isUnannounced = allowedMs <= ownership.detectionMs(remote);
   ownership.beginSearch(remote, search, nowMs);

@@ -58,7 +58,8 @@ type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
-  readonly ownership = new Ownership(this.pendingOperations);
+  readonly #sync = new OperationSync();
+  readonly ownership = new Ownership(this.pendingOperations, this.#sync);
   readonly fences = new PlannedFences();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
@@ -75,7 +76,6 @@ export class TransitionEngine {
   #unconnected: UnconnectedNodes | undefined;
   /** An operation of the present transition has succeeded. */
   #hasResults = false;
-  readonly #sync = new OperationSync();
   /** Cache, by action id. */
   readonly #operations = new Map<number, Operation>();
   readonly #aborted = new AbortedTransitions();

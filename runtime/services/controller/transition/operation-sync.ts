@@ -29,6 +29,10 @@ export class OperationSync {
     this.#untilMs = undefined;
   }
 
+  awaits(node: NodeId): boolean {
+    return this.#missing.has(node);
+  }
+
   get isOver(): boolean {
     return this.#missing.size === 0;
   }

@@ -110,6 +110,32 @@ test("a silence is counted across a change of owner and coordinator", () => {
   assert.notEqual(remoteState(cibOf(cluster), "r1")?.attributes[LAST_HEARD], undefined);
 });
 
+// In a new view, the owner reports its attach again, and then the silence. A commit may come between the two.
+for (const [coordinator, members] of [
+  ["the same", MEMBERS],
+  ["another", [2, 3]],
+] as const) {
+  test(`a new view with ${coordinator} coordinator does not prolong a search that is almost over`, () => {
+    const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n3") })).form();
+    cluster.silence(4);
+    cluster.run(DETECTION_MS);
+    assert.deepEqual([cluster.owner, cluster.whenEvent({ code: "remote-lost" })], [3, undefined]);
+
+    const deliver = cluster.input.bind(cluster);
+    let isDelayed = false;
+    cluster.input = (id, input) => {
+      const isFromOwner = input.type === "message" && input.from === 3;
+      isDelayed ||= isFromOwner && input.message.type === "remote-silent";
+      if (isFromOwner && isDelayed) cluster.after(20, () => deliver(id, input));
+      else deliver(id, input);
+    };
+    cluster.view(members, "left");
+
+    cluster.run(400);
+    assert.notEqual(cluster.whenEvent({ code: "remote-lost" }), undefined);
+  });
+}
+
 test("the last sign of life is the last ping before the silence", () => {
   const cluster = running();
   cluster.silence(4);
