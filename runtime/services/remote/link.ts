@@ -91,6 +91,11 @@ export class Link {
     if (this.#dialAtMs !== undefined && !isPromising) this.#dial(nowMs);
   }
 
+  /** Dials again after `close`. */
+  reopen(nowMs: number): void {
+    this.#dialAtMs ??= nowMs;
+  }
+
   #dial(nowMs: number): void {
     if (this.#id !== undefined) this.problem = "no answer";
     this.close();

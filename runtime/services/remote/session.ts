@@ -316,8 +316,9 @@ export class RemoteSession {
     }
   }
 
+  /** In a handover, the session leaves the report to the successor at first, and ends only if it has to ask again. */
   #superseded(laterEpoch: number, owner: string): void {
-    if (this.isHandingOver) {
+    if (this.isHandingOver && this.#successorEpoch === undefined) {
       this.#link.close();
       this.#daemon = undefined;
       this.#successorEpoch = laterEpoch;
@@ -362,10 +363,14 @@ export class RemoteSession {
     return Math.max(this.#link.timeoutMs, this.#isRestarting ? RESTART_TIMEOUT_MS : 0);
   }
 
-  /** The time for the next step against a silence. */
+  /**
+   * The time for the next step against a silence. The count goes on after a handover, because the node may die before
+   * the successor has its answer.
+   */
   get #silenceDueMs(): number | undefined {
     const silence = this.#silence;
-    if (this.#daemon === undefined || this.#loss !== undefined || this.#end !== undefined) return undefined;
+    const hasHadDaemon = this.#daemon !== undefined || this.#successorEpoch !== undefined;
+    if (!hasHadDaemon || this.#loss !== undefined || this.#end !== undefined) return undefined;
     if (silence.givesUpAtMs !== undefined) return silence.givesUpAtMs;
 
     return silence.isReported ? undefined : silence.reachesMs(Math.min(this.#link.timeoutMs / 4, MAX_UNREPORTED_MS));
@@ -375,7 +380,11 @@ export class RemoteSession {
     if (this.#silence.givesUpAtMs !== undefined) {
       const silentMs = Math.round(this.#nowMs - this.#link.heardMs);
       this.#setLoss(`its daemon has not answered for ${silentMs} ms (${this.linkProblem})`);
-    } else this.#reportSilence();
+      return;
+    }
+
+    this.#reportSilence();
+    if (this.#successorEpoch !== undefined) this.#link.reopen(this.#nowMs);
   }
 
   #reportSilence(): void {

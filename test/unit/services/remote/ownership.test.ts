@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
 import { keptAddress, LAST_HEARD } from "../../../../runtime/model/cib/remote-nodes.ts";
-import { RESOURCES } from "../../../../runtime/model/cib/sections.ts";
+import { CONSTRAINTS, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { remoteState } from "../../../../runtime/services/remote/node-state.ts";
 import { EPOCH_MS } from "../cluster.ts";
@@ -135,6 +135,39 @@ for (const [coordinator, members] of [
     assert.notEqual(cluster.whenEvent({ code: "remote-lost" }), undefined);
   });
 }
+
+describe("a move whose target gets no answer, although the daemon has accepted it,", () => {
+  /** Moves r1 from n1 to n2, and causes the fault as soon as n1 hears of its successor. */
+  function interruptMove(fault: (cluster: RemoteCluster) => void): RemoteCluster {
+    const cluster = running();
+    const deliver = cluster.input.bind(cluster);
+    let isHandedOver = false;
+    cluster.input = (id, input) => {
+      deliver(id, input);
+      if (isHandedOver || input.type !== "link-message" || input.message.type !== "superseded") return;
+      isHandedOver = true;
+      fault(cluster);
+    };
+
+    const path = [...CONSTRAINTS, { name: "rsc_location", id: "prefer" }];
+    const edits = [{ edit: "set", path, attributes: { node: "n2" } }] as const;
+    cluster.input(3, { type: "change", request: { id: "move", who: "test", why: "test", edits } });
+    cluster.run(SETTLE_MS, () => isHandedOver);
+    assert.deepEqual([isHandedOver, cluster.owner], [true, 1]);
+    return cluster;
+  }
+
+  test("does not delay the failover of a dead node", () => {
+    const cluster = interruptMove(({ cut }) => cut.add(1).add(2).add(3));
+    assertFencedWithin(cluster, FAILOVER_MS);
+  });
+
+  test("gets no node fenced that only its former owner reaches", () => {
+    const cluster = interruptMove(({ cut }) => cut.add(2).add(3));
+    assertUndisturbed(cluster);
+    assert.equal(cluster.owner, 1);
+  });
+});
 
 test("the last sign of life is the last ping before the silence", () => {
   const cluster = running();
