@@ -12,7 +12,7 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
-import { lifetimesIn } from "../../model/records/lifetimes.ts";
+import { lifetimesIn, objectionText } from "../../model/records/lifetimes.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
@@ -131,8 +131,7 @@ function maintenanceFaults({ report }: Snapshot): Fault[] {
   return lifetimesIn(report.cib).flatMap(({ node, until, objection }) => {
     if (objection === undefined) return [];
 
-    const remedy = 'After a change by hand, "systole resource cleanup" records the present state.';
-    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on. At that time, ${objection} ${remedy}`;
+    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on. ${objectionText(objection)}`;
     const command = commandLine("maintenance", "off", ...(node === undefined ? [] : ["--node", node]), "--plan");
     return { code: "maintenance-overdue", text, command, ...given({ node }) };
   });
