@@ -9,7 +9,7 @@ import { queryCib } from "../../runtime/client/session.ts";
 import type { UpgradeReport } from "../../runtime/client/upgrade/types.ts";
 import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
 import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
@@ -56,10 +56,10 @@ function writeConfig(node: ClusterNode, changes: object, file = `${node.configPa
 }
 
 /**
- * Runs the manual's steps for one node. The test starts the node instead of systemd, and has its own path for the
- * node's file.
+ * Runs the manual's steps for one node, with `program` as the installed release. The test starts the node instead of
+ * systemd, and has its own path for the node's file.
  */
-async function followPage(cluster: Cluster, node: ClusterNode, whileDown = async () => {}): Promise<void> {
+async function followPage(cluster: Cluster, node: ClusterNode, { program = PROGRAM, whileDown = async () => {} } = {}) {
   const blocks = readPage("docs/operate/upgrade.md").blocks.filter(
     ({ note }) => note?.value === "upgrade, on one node",
   );
@@ -67,8 +67,11 @@ async function followPage(cluster: Cluster, node: ClusterNode, whileDown = async
     if (command === "systemctl start systole") {
       assert.equal(await cluster.ended(node), 0);
       await whileDown();
-      cluster.start(node);
-    } else await cluster.sh(node, command.replace(/ check$/, ` check --config ${node.configPath}`));
+      cluster.start(node, {}, program);
+    } else {
+      const words = command.replace(/^systole /, "").replace(/ check$/, ` check --config ${node.configPath}`);
+      await cluster.sh(node, `${process.execPath} ${program} ${words}`);
+    }
   }
 }
 
@@ -107,7 +110,7 @@ test("the check refuses a node that the others need, or that would return withou
   assert.deepEqual(blockersOf(await check(cluster, n1, strict)), ["plugin-missing", "plugin-invalid"]);
 });
 
-test("after the commands of the check, the page's steps stop nothing", { skip }, async (t) => {
+test("after the commands of the check, the page's steps stop nothing, nor does going back", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const remotes = await RemoteNodes.create(cluster);
   const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
@@ -127,15 +130,19 @@ test("after the commands of the check, the page's steps stop nothing", { skip },
   assert.equal((await queryCib(cluster.client(n1))).version.epoch, epoch);
   await cluster.sh(n1, report.findings.find(({ code }) => code === "no-stickiness")?.command ?? assert.fail());
 
-  await followPage(cluster, n1, async () =>
-    assert.ok(blockersOf(await check(cluster, n2)).includes("node-left-running")),
-  );
+  await followPage(cluster, n1, {
+    whileDown: async () => assert.ok(blockersOf(await check(cluster, n2)).includes("node-left-running")),
+  });
   const mixed = await check(cluster, n2);
   assert.deepEqual([blockersOf(mixed), mixed.remaining], [[], ["n2"]]);
 
   await followPage(cluster, n2);
   const done = await check(cluster, n1);
   assert.deepEqual([blockersOf(done), done.remaining], [[], []]);
+
+  for (const node of [n1, n2]) await followPage(cluster, node, { program: releaseProgram(LATEST_RELEASE) });
+  assert.deepEqual((await check(cluster, n1)).remaining, ["n1", "n2"]);
+  await cluster.runs(n1, "web", (on) => on === "n1");
 
   const harm = cluster.watch.events
     .slice(since)
