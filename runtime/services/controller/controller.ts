@@ -341,6 +341,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     else if (!sameView) this.#writer.viewChanged(this.#cib);
     if (!sameView) this.#fences.viewChanged();
     if (!sameView) this.#engine.viewChanged(quorumState.view.members, this.#nowMs);
+    for (const record of this.#fences.takeUnrecorded(quorumState)) this.#fenceEnded(record, true);
     this.#planning.atOnce(sameView ? "the quorum has changed" : "the view has changed");
   }
 
@@ -407,6 +408,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
    * coordinator.
    */
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
+    if (ok && !this.#isActing()) this.#fences.keepUnrecorded(record);
     this.#fences.ended(record, ok, incarnation);
     this.#withContext((context) => {
       const before = context.writer.working;

@@ -58,6 +58,10 @@ export class Fences {
   readonly #targets = new Map<string, NodeIncarnation & { readonly isOff: boolean }>();
   /** The targets of pending fences that are no members. */
   readonly #remoteTargets = new Set<string>();
+  /** The fences of remote nodes that have succeeded while a view was forming, and so are not in the status yet. */
+  readonly #unrecorded: FenceRecord[] = [];
+  /** The number of the last established view, if that was primary and this node was its coordinator. */
+  #primaryNumber: number | undefined;
   /** Attributes to set when a node is unfenced, by node name. */
   readonly #unfenceAttributes = new Map<string, Readonly<Record<string, string>>>();
   /** Finished fences for which the cut-off mark has yet to be set or removed. */
@@ -108,6 +112,23 @@ export class Fences {
 
   viewChanged(): void {
     this.#failedUnfencings.clear();
+  }
+
+  /** Keeps the success of a remote node's fence for `takeUnrecorded`. Call it before `ended`. */
+  keepUnrecorded(record: FenceRecord): void {
+    if (this.#remoteTargets.has(record.target) && record.action !== "on") this.#unrecorded.push(record);
+  }
+
+  /**
+   * Returns the kept fences that still hold in this established view. They do in the very next primary view, because no
+   * other coordinator can have connected their nodes. Otherwise they are repeated.
+   */
+  takeUnrecorded({ primary, primaryNumber }: QuorumState): FenceRecord[] {
+    const isNext = primary && this.#primaryNumber === primaryNumber - 1;
+    this.#primaryNumber = primary ? primaryNumber : undefined;
+
+    const records = this.#unrecorded.splice(0);
+    return isNext ? records : [];
   }
 
   isFencingRemote(name: string): boolean {
@@ -289,6 +310,7 @@ export class Fences {
 
     this.#fencedInThisTerm.clear();
     this.#remoteTargets.clear();
+    this.#primaryNumber = undefined;
     this.#pendingMarks.clear();
     for (const { respond } of this.#waiting.splice(0)) {
       const reason =
