@@ -63,9 +63,11 @@ before(async () => {
 });
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-test("the package contains the runtime and all licences, but no tests or sources", { skip }, () => {
+test("the package contains the runtime and all licences, but no tests, and no sources of runtime or SDK", {
+  skip,
+}, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
-  const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
+  const odd = files.filter((file) => /^(test|runtime|sdk)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
   assert.ok(files.length < 1_500, `${files.length} files`);
   for (const file of ["NOTICE", "LICENSE", "dist/third-party-licences.txt"])
@@ -105,6 +107,11 @@ test("a new plugin project is created in the working directory, and its test pas
   const project = join(here, "work/lamp-post");
   assert.ok(existsSync(join(project, "lamp-post.ts")));
   assert.match(await mustRun(project, "npm", "test", "--offline"), /pass [1-9]/);
+});
+
+test("a project is created from the source of a bundled plugin, and its test passes", { skip }, async () => {
+  await mustRun(here, SYSTOLE, "new", "resource-agent", "my-nginx", "--from", "systole:nginx");
+  assert.match(await mustRun(join(here, "my-nginx"), "npm", "test", "--offline"), /pass [1-9]/);
 });
 
 test("a project with a cluster scenario conforms, installs elsewhere, and takes a new copy of Systole", {
