@@ -1,4 +1,5 @@
-// Follows docs/operate/uninstall.md on machines with a real systemd. debian-package.test.ts removes the real package.
+// Follows docs/operate/uninstall.md on machines with a real systemd. debian-package.test.ts removes the real package,
+// and postgresql-hand-over.test.ts follows the step "alone".
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -49,7 +50,7 @@ test("a removed node can join again, and a stopped cluster leaves nothing behind
   await site.sh("n3", `systole cluster join ${token} ${address("n3")}`);
 
   for (const step of ["stop", "destroy", "purge", "delete"]) await page.follow(step);
-  page.assertFinished();
+  page.assertFinished("alone");
   for (const node of NODES) assert.equal(await site.sh(node, LEFT), "");
   assert.equal((await destroy("n1")).changed, false);
 

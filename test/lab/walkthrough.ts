@@ -50,9 +50,10 @@ export class Walkthrough {
     return responses;
   }
 
-  /** Fails if the page has a step that the test has not followed. */
-  assertFinished(): void {
-    assert.deepEqual(this.#remaining, []);
+  /** Fails if the page has a step that the test has not followed, other than the steps that another test follows. */
+  assertFinished(...followedElsewhere: readonly string[]): void {
+    const remainingSteps = this.#remaining.map(({ step }) => step);
+    assert.deepEqual(remainingSteps, followedElsewhere);
   }
 
   async #run(shell: Shell, machine: string, script: string): Promise<string> {
