@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { splitArguments } from "../../runtime/plugin-host/catalogue/parameters.ts";
 import { allPages } from "../docs/pages.ts";
 import { Cluster, type CommandResult, configuration, dummy } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
@@ -38,12 +39,9 @@ test("every example in the help is a valid command line", { skip: requires("name
   /** The commands that have run in a process of their own. */
   const loaded = new Set<string | undefined>();
   for (const example of usable) {
-    const args = example
-      .replace(/ [|>].*$/, "")
-      .replace(SYSTEM_DIRECTORIES, `${cluster.directory}/`)
-      .split(" ")
-      .slice(1)
-      .map((word) => word.replaceAll('"', ""));
+    const line = example.replace(/ [|>].*$/, "").replace(SYSTEM_DIRECTORIES, `${cluster.directory}/`);
+    const args = splitArguments(line)?.slice(1);
+    assert.ok(args, example);
 
     // The first example of each command shows that the built program can load it.
     const output: CommandResult = loaded.has(args[0])
