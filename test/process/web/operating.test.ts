@@ -3,7 +3,6 @@
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, configuration } from "../../lab/cluster.ts";
@@ -11,12 +10,14 @@ import { chromiumMissing, launchBrowser, openTab, PHONE, show, violations } from
 import { logIn, send, spawnWeb } from "./http-client.ts";
 import { freePort } from "./nginx.ts";
 
-/** A service that prints markup. Its stop lasts until the test creates a file. */
-const SERVICE = `
-until_exists() { until [ -e "$1" ]; do sleep 0.1; done; }
-trap 'until_exists "$0.stop"; exit' TERM
-echo "<b>opening</b> the ledger"
-until_exists "$0.never"
+/** A service that prints markup. Its start and its stop each last until the test creates a file. */
+const service = (port: number) => `
+const { existsSync } = require("node:fs");
+const whenExists = (path, act) => (existsSync(path) ? act() : setTimeout(whenExists, 100, path, act));
+const server = require("node:http").createServer((_, response) => response.end());
+process.on("SIGTERM", () => whenExists(__filename + ".stop", () => process.exit()));
+console.log("<b>opening</b> the ledger");
+whenExists(__filename + ".start", () => server.listen(${port}, "127.0.0.1"));
 `;
 
 test("the console of a node that is not the coordinator", { skip: chromiumMissing, timeout: 400_000 }, async (t) => {
@@ -38,23 +39,19 @@ test("the console of a node that is not the coordinator", { skip: chromiumMissin
   };
   const card = page.getByRole("article", { name: `Node ${other.name}` });
   const activity = page.getByRole("region", { name: "Activity" });
-  const script = join(cluster.directory, "ledger.sh");
-
-  // The start of the service lasts until this server listens at its `readyUrl`.
-  const readyServer = createServer((_, response) => response.end());
-  t.after(() => readyServer.close());
+  const script = join(cluster.directory, "ledger.cjs");
 
   await t.test("shows a start and a stop on a third node while they last, and their events", async () => {
-    writeFileSync(script, SERVICE);
     const port = await freePort();
-    const parameters = `--param program=/bin/sh --param arguments=${script} --param readyUrl=http://127.0.0.1:${port}/`;
+    writeFileSync(script, service(port));
+    const parameters = `--param program=${process.execPath} --param arguments=${script} --param readyUrl=http://127.0.0.1:${port}/`;
     await cluster.sh(
       own,
       `systole resource create ledger process ${parameters} --op start timeout=200s --op stop timeout=200s --on ${other.name} --no-wait`,
     );
     await card.getByText("starting").waitFor();
     await activity.getByRole("progressbar").waitFor();
-    readyServer.listen(port, "127.0.0.1");
+    writeFileSync(`${script}.start`, "");
     await card.getByText("running").waitFor();
     await activity
       .getByRole("list", { name: /Latest events/ })
