@@ -69,7 +69,9 @@ test("the package contains the runtime and all licences, but no tests, and no so
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
-  assert.ok(files.length < 1_500, `${files.length} files`);
+  // The sources of the plugins are for `systole new --from`.
+  const otherFiles = files.filter((file) => !file.startsWith("plugins/"));
+  assert.ok(otherFiles.length < 1_500, `${otherFiles.length} files`);
   for (const file of ["NOTICE", "LICENSE", "dist/third-party-licences.txt"])
     assert.deepEqual(readFileSync(join(here, "node_modules/systole", file)), readFileSync(join(ROOT, file)));
 });
