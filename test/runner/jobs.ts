@@ -19,6 +19,7 @@ export interface Job {
   readonly patient?: true;
   /** Gets only the CPU time that no other job wants. So its timeout counts from the end of those. */
   readonly background?: { readonly othersEnded: Promise<void> };
+  /** Counts from the last time that a test began or ended, so a slow machine can finish a long file. */
   readonly timeoutMs: number;
 }
 
@@ -61,6 +62,7 @@ const LONG = [
   "interop/total-loss.test.ts",
   "interop/drill.test.ts",
   "interop/systemd-units.test.ts",
+  "interop/systemd-ownership.test.ts",
   "interop/postgresql-addresses.test.ts",
   "interop/migration/database.test.ts",
   "interop/migration/web-stack.test.ts",
@@ -76,6 +78,7 @@ const LONG = [
   "interop/database-operations.test.ts",
   "interop/postgresql-procedures.test.ts",
   "interop/postgresql.test.ts",
+  "interop/postgresql-recipe.test.ts",
   "interop/ocf-tester.test.ts",
   "interop/ocf-agents.test.ts",
   "interop/corosync.test.ts",

@@ -2,7 +2,17 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  watch,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { withSourcePositions } from "./bundle.ts";
@@ -27,6 +37,7 @@ const GC_FLAG = "--single-threaded-gc";
 /** Shards compute, and most of their objects are short-lived. */
 const SHARD_FLAGS = ["--min-semi-space-size=32", "--max-semi-space-size=32"];
 const OUTPUT_SHOWN_CHARACTERS = 4_000;
+const RECORDS_FILE = "records.jsonl";
 
 const succeeds = ([program = "", ...args]: readonly string[]): boolean => spawnSync(program, args).status === 0;
 const CAN_ISOLATE = succeeds([...NAMESPACES, "ip", "link", "set", "lo", "up"]);
@@ -57,7 +68,7 @@ function commandOf(job: Job, program: string, logs: string): string[] {
     GC_FLAG,
     job.files.length > 1 || job.patient ? SHARD_FLAGS : [],
     `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
-    `--test-reporter-destination=${join(logs, "records.jsonl")}`,
+    `--test-reporter-destination=${join(logs, RECORDS_FILE)}`,
     program,
   ].flat();
 }
@@ -87,15 +98,19 @@ async function runProcess(job: Job, program: string, logs: string): Promise<stri
     timedOut = true;
     killGroup(group);
   }, job.timeoutMs);
+  const progress = watch(logs, (_, name) => {
+    if (name === RECORDS_FILE) timer.refresh();
+  });
   const [code, signal] = await exited;
 
+  progress.close();
   clearTimeout(timer);
   killGroup(group);
   groups.delete(group);
   // Unlike rmSync, this stays out of a file system that a failed test has left mounted.
   spawnSync("rm", ["-rf", "--one-file-system", scratch]);
 
-  if (timedOut) return `was killed after its timeout of ${job.timeoutMs / 1_000} s`;
+  if (timedOut) return `was killed, because no test began or ended for ${job.timeoutMs / 1_000} s`;
   return code === 0 ? undefined : `exited with ${code ?? signal}`;
 }
 
@@ -128,7 +143,7 @@ export async function runJob(job: Job, program: string, resultsDirectory: string
   const exit = await runProcess(job, program, logs);
   const times = { elapsedMs: performance.now() - startMs, cpuMs: readCpuMs(join(logs, "times")) };
 
-  const records = readRecords(join(logs, "records.jsonl"), job.files);
+  const records = readRecords(join(logs, RECORDS_FILE), job.files);
   const failure = processFailure(job, records, exit);
   if (failure !== undefined) {
     // node:test reports an error outside of all tests as a diagnostic.

@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { bundleJobs, programOf } from "../../runner/bundle.ts";
 import { runJob } from "../../runner/run-job.ts";
 import { TEST_DIRECTORY } from "../../runner/suites.ts";
+import { skipIfQuick } from "../../runs.ts";
 
 const PASSES = `test("passes", () => {});`;
 
@@ -71,4 +72,11 @@ test("a process that does not exit is killed, and fails", async (t) => {
   const { failed } = await run(t, [`${PASSES} setInterval(() => {}, 1000);`], 300);
 
   assert.equal(failed.length, 1);
+});
+
+test("a file may outlast its timeout while its tests keep ending", { skip: skipIfQuick }, async (t) => {
+  const waits = `test("waits", () => new Promise((resolve) => setTimeout(resolve, 1_000)));`;
+  const { passed, failed } = await run(t, [waits.repeat(21)], 20_000);
+
+  assert.deepEqual([passed.length, failed.length], [21, 0]);
 });
