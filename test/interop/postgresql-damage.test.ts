@@ -35,6 +35,8 @@ CREATE DATABASE passing STRATEGY file_copy; DROP DATABASE passing;`;
  */
 const LOGIN_FILES = { PG_VERSION: "rm", "pg_filenode.map": ": >", 1259: ": >", 2610: ": >", 2662: "rm" };
 
+const replayedUpTo = (position: string) => `SELECT pg_last_wal_replay_lsn() >= '${position}'`;
+
 test("damaged data is a fault of its standby, and ordinary work is none", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
@@ -56,7 +58,7 @@ test("damaged data is a fault of its standby, and ordinary work is none", { skip
     assert.deepEqual((await Promise.all([differences(), sql("n1", CHURN, SHOP)]))[0], []);
 
   const position = await sql("n1", "SELECT pg_current_wal_lsn()");
-  await eventually(async () => (await sql("n2", `SELECT pg_last_wal_replay_lsn() >= '${position}'`)) === "t", "replay");
+  await eventually(async () => (await sql("n2", replayedUpTo(position))) === "t", "replay");
   await sql("n2", "CHECKPOINT");
 
   const commands = new Map<string, string>();
@@ -93,11 +95,16 @@ test("a failover promotes the intact standby, with the commits that only a damag
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, intact, 3);
 
-  // 226 rows fill exactly one page.
-  await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 226) id");
-  const path = await eventually(() => sql(damaged, "SELECT pg_relation_filepath('lost')"), "the table on n2");
+  // 226 rows fill exactly one page. Autovacuum would log an image of that page, and its replay would undo the damage.
+  await sql(primary, "CREATE TABLE lost WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 226) id");
+
+  // A restart replays all since the last restartpoint, and a restartpoint needs a checkpoint that has been replayed.
   await sql(primary, "CHECKPOINT");
+  const position = await sql(primary, "SELECT pg_current_wal_lsn()");
+  await eventually(async () => (await sql(damaged, replayedUpTo(position))) === "t", "replay");
   await sql(damaged, "CHECKPOINT");
+
+  const path = await sql(damaged, "SELECT pg_relation_filepath('lost')");
   const file = `${await sql(damaged, "SHOW data_directory")}/${path}`;
   await cluster.sh(damaged, `rm ${file}`);
   const { session } = operatorOf(cluster);
