@@ -14,8 +14,8 @@ test("an administrator takes PostgreSQL over", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   const one = cluster.node("n1");
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
-  await assertHealthy((script) => cluster.attempt(one, script));
   const primary = await promotedOn(cluster, one, 3);
+  await assertHealthy((script) => cluster.attempt(one, script));
 
   const runUntilEvent = async (script: string, code: "lifetime-ended" | "failover-at-risk") => {
     const since = cluster.watch.events.length;

@@ -34,7 +34,7 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
     );
   const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
-  await followHealthyRecipe(cluster, "docs/reference/agents/postgresql.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/postgresql.md", () => promotedOn(cluster, two, 3));
   const active = await promotedOn(cluster, two, 3);
   const onActive = (script: string) => cluster.attempt(active, script);
   await assertHealthyWhenUntidy(onActive, "db", "/etc/postgresql/15/main/postgresql.conf", "work_mem = 8MB");

@@ -34,6 +34,7 @@ test("a read-only address and a nightly backup follow the replicas", { skip }, a
   };
 
   await followRecipe(cluster, "docs/reference/agents/postgresql.md");
+  await promotedOn(cluster, one, 3);
   await assertHealthy((script) => cluster.attempt(one, script));
   await sql("192.0.2.10", "CREATE TABLE patients AS SELECT 1 AS id");
   for (const [page, name] of PROCEDURES["postgresql-replica-recipes"]) {

@@ -61,7 +61,7 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
 }, async (t) => {
   const cluster = await recipeCluster(t);
   const { answers, settled, others, crash } = redisIn(cluster);
-  await followHealthyRecipe(cluster, "docs/reference/agents/redis.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/redis.md", settled);
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
   await untilDisksRest(cluster);

@@ -22,6 +22,7 @@ test("a two-node site loses no write in its drills, a power cut and the return",
   assert.deepEqual(site.fenced, ["n2", "n1"]);
 
   await page.follow("services");
+  await primary();
   await assertHealthy((script) => site.attempt("n1", script));
   const clients = await startClients(t, cluster);
   assert.deepEqual(await page.follow("drill"), ["Served by n1"]);

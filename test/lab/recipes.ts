@@ -109,7 +109,8 @@ type Run = (script: string) => Promise<CommandResult>;
 
 /**
  * The manual's promise for a cluster that follows a recipe: the verdict is `survives`, and no command warns. It waits
- * for that, because checks may be pending. `run` runs a script on a member.
+ * for that, because checks may be pending, but not long enough for a replica's first copy. `run` runs a script on a
+ * member.
  */
 export async function assertHealthy(run: Run): Promise<void> {
   await eventually(
@@ -151,9 +152,18 @@ export async function assertHealthyWhenUntidy(run: Run, resource: string, file: 
   await assertHealthy(run);
 }
 
-/** Follows a recipe, whose commands must not warn, and asserts that the cluster is healthy then. */
-export async function followHealthyRecipe(cluster: Cluster, page: string): Promise<void> {
+/**
+ * Follows a recipe, whose commands must not warn, and asserts that the cluster is healthy then. `untilCopied` waits for
+ * the replicas, which get their data after the last command has returned.
+ */
+export async function followHealthyRecipe(
+  cluster: Cluster,
+  page: string,
+  untilCopied?: () => Promise<unknown>,
+): Promise<void> {
   const output = await followProcedure(cluster, { page, name: "recipe", adapt: (script) => `exec 2>&1\n${script}` });
   assert.doesNotMatch(output, /^Warning:/m);
+
+  await untilCopied?.();
   await assertHealthy((script) => cluster.attempt(cluster.node("n1"), script));
 }
