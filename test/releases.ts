@@ -13,6 +13,7 @@ export const RELEASES = [
   { name: "7e4af94", version: "0.1.0", featureLevel: 5, commit: "7e4af942eaaf6ef0a2a1f12592e8b39ff9f01597" },
   { name: "83d274e", version: "0.2.0", featureLevel: 6, commit: "83d274ec954a3dd5c892b75606d7969670da22af" },
   { name: "ed5e587", version: "0.3.0", featureLevel: 7, commit: "ed5e587a6f9638fcb0fc8541dbd1fb6d7021c68c" },
+  { name: "ab93ead", version: "0.4.0", featureLevel: 8, commit: "ab93ead3ea81490108e78b5e80118e51e6654e20" },
 ] as const;
 
 export type ReleaseName = (typeof RELEASES)[number]["name"];

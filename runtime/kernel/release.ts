@@ -4,13 +4,13 @@
  * The feature level of this release. A view operates at the lowest level of its members. Nodes drop messages with
  * unknown fields, so a new field needs a new level.
  */
-export const FEATURE_LEVEL = 8;
+export const FEATURE_LEVEL = 9;
 
 /** The level of the previous release. The datagrams of a node below it are dropped (node/network/older-peers.ts). */
-export const MIN_MEMBER_LEVEL = 7;
+export const MIN_MEMBER_LEVEL = 8;
 
 /** The release that has `MIN_MEMBER_LEVEL`. */
-export const PREVIOUS_RELEASE = "0.3.0";
+export const PREVIOUS_RELEASE = "0.4.0";
 
 /**
  * The feature level that introduced each feature. Levels up to `MIN_MEMBER_LEVEL` matter only for the control API,
