@@ -34,13 +34,13 @@ import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
 import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
 import { exitError, hasWrittenControl } from "./postgresql/server.ts";
 import { HUNG, Unavailable } from "./postgresql/session.ts";
-import { waitsFor } from "./postgresql/settings.ts";
 import { stopWithoutCheckpoint } from "./postgresql/shutdown.ts";
 import { withDefaults } from "./postgresql/site/defaults.ts";
 import { paths } from "./postgresql/site/paths.ts";
 import { monitorFollower } from "./postgresql/standby.ts";
 import { bringUp } from "./postgresql/startup.ts";
 import { hasStrayServer, stopStrayServer, strayCheck } from "./postgresql/stray.ts";
+import { synchronousMode, waitsFor } from "./postgresql/synchronous.ts";
 import { isFollowing } from "./postgresql/upstream.ts";
 import { vetoStop } from "./postgresql/vetoes/stop.ts";
 import { releaseSenders, vetoSwitchover } from "./postgresql/vetoes/switchover.ts";
@@ -298,6 +298,20 @@ async function promoteInstance(ctx: Ctx): Promise<void> {
   await promote(ctx, reading);
 }
 
+/** A sentence to append if commits on the primary will wait while this standby is down. */
+async function waitingCommitsWarning(ctx: Ctx): Promise<string> {
+  const reading = (await isServing(ctx)) ? await readIfReady(ctx).catch(ignoreUnavailable) : undefined;
+  const mode = reading === undefined ? (ctx.params.synchronous ?? "manual") : synchronousMode(ctx, reading);
+  const record = await readRecord(ctx.record);
+  // How many standbys a commit waits for. The record shows only with a delay that commits have begun to wait, so the
+  // mode counts too.
+  const needed = Math.max(record?.acks ?? 0, Number(waitsFor(mode, true)));
+  if ((record?.inSync ?? []).filter((node) => node !== ctx.node).length >= needed) return "";
+
+  const duration = mode === "preferred" ? "for some seconds" : "until it is back";
+  return ` Commits wait ${duration}, because too few synchronous standbys are left.`;
+}
+
 /** The operator's action `reinit`. */
 async function copyAgain(ctx: Ctx): Promise<string> {
   const primary = primaryOf(await readPeers(ctx));
@@ -307,16 +321,10 @@ async function copyAgain(ctx: Ctx): Promise<string> {
       `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
     );
 
-  const record = await readRecord(ctx.record);
-  // How many standbys a commit waits for. The record shows only with a delay that commits have begun to wait, so the
-  // parameter `synchronous` counts too.
-  const needed = Math.max(record?.acks ?? 0, Number(waitsFor(ctx, true)));
-  const isAwaited = (record?.inSync ?? []).filter((node) => node !== ctx.node).length < needed;
-  const duration = ctx.params.synchronous === "preferred" ? "for some seconds" : "until it is back";
-  const warning = isAwaited ? ` Commits wait ${duration}, because too few synchronous standbys are left.` : "";
-
-  await reinit(ctx, primary.node);
-  return `${ctx.node} is being copied from ${primary.node}.${warning} "systole status" shows the progress.`;
+  const warning = await waitingCommitsWarning(ctx);
+  const outcome = await reinit(ctx, primary.node);
+  const done = outcome === "kept" ? "is being copied from" : "discards its data, and gets that of";
+  return `${ctx.node} ${done} ${primary.node}.${warning} "systole status" shows the progress.`;
 }
 
 export default defineResourceAgent({
@@ -346,7 +354,7 @@ export default defineResourceAgent({
     reinit: {
       summary: "Copy a standby again from the primary",
       warning:
-        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one. If it is the only synchronous standby, commits wait: for some seconds with synchronous=preferred, and until it is back with synchronous=on.",
+        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one, but discarded if the standby already waits for the room to keep it. If it is the only synchronous standby, commits wait: for some seconds with synchronous=preferred, and until it is back with synchronous=on.",
       run: withDefaults(copyAgain),
     },
     "accept-loss": {

@@ -9,6 +9,7 @@ import { type Connection, errorCode, Unavailable } from "./redis/client.ts";
 import { accessProblem, isCutOffPrimary } from "./redis/clients.ts";
 import { examineAbsence, examineStrayServer, recordStop } from "./redis/examination.ts";
 import { findKeptCopies } from "./redis/files.ts";
+import { recordHandover } from "./redis/handover.ts";
 import { withDefaults } from "./redis/installation.ts";
 import { type Ctx, parameters, permissions } from "./redis/parameters.ts";
 import { checkDisks, dataDirectory, paths, recordDirectories } from "./redis/paths.ts";
@@ -51,6 +52,24 @@ const SLOW_MS = 2_000;
 /** On a hung disk, silence is expected. This leaves time to measure the replicas. */
 const HUNG_DISK_WAIT_MS = 5_000;
 
+/**
+ * The reading after the cluster has taken note of a handover (redis/handover.ts). A recurring monitor demotes the
+ * successor cleanly, and the cluster then promotes it. Reporting a role that the cluster has not given would restart it.
+ */
+async function afterHandover(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
+  const hasChangedRole = await isInPhase(ctx, reading.isPrimary ? "replica" : "primary");
+  if (!hasChangedRole) return reading;
+
+  const isSuccessor = await recordHandover(ctx, reading).catch((error: unknown) => {
+    if (!(error instanceof NotCommitted)) throw error;
+    return false;
+  });
+  if (!isSuccessor || (await ctx.schedule.intervalMs()) === 0) return reading;
+
+  await demote(ctx, redis, reading);
+  return await read(redis);
+}
+
 async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
   if (reading.isPrimary) {
     await checkPromotion(ctx, reading);
@@ -77,8 +96,9 @@ async function monitorServer(
   const reserveMs = Math.min(REPORTING_MS, ctx.remainingMs() * REPORTING_SHARE);
   const beganMs = performance.now();
   const check = async (redis: Connection): Promise<ResourceState | ResourceReport> => {
-    const reading = await read(redis);
+    const found = await read(redis);
     const tookMs = performance.now() - beganMs;
+    const reading = await afterHandover(ctx, redis, found);
     await recordPhase(ctx, reading.isPrimary ? "primary" : reading.loadedPercent === undefined ? "replica" : "loading");
     await recordUnblocked(ctx);
     await recordDirectories(ctx, redis, pid);
@@ -287,7 +307,8 @@ export default defineResourceAgent({
   actions: {
     reinit: {
       summary: "Copy a replica again from the primary",
-      warning: "The replica's data is replaced. A snapshot of it is kept in its data directory.",
+      warning:
+        "The replica's data is replaced. A snapshot of it is kept in its data directory, unless the replica already waits for the room to keep one.",
       run: withDefaults(reinit),
     },
     "accept-loss": {

@@ -39,12 +39,18 @@ const READING = {
   isPinned: false,
   standbyNames: "",
   hasSlotLimit: false,
-  hasSlots: false,
+  hasManualNames: false,
   heldBytes: 0,
   listenAddresses: "*",
   clients: 0,
   maxClients: 97,
 } as const;
+
+/** The output of `pg_waldump --stats=record` for these counts of records. */
+export function walStatistics(counts: Readonly<Record<string, number>>): string {
+  const rows = Object.entries({ "Standby/RUNNING_XACTS": 2, ...counts, Total: 99 });
+  return rows.map(([type, count]) => `${type.padEnd(40)} ${count} ( 50.00)   100 ( 50.00)\n`).join("");
+}
 
 /** `find DIRECTORY -maxdepth 1 -name *SUFFIX -printf ...`; any other search finds nothing. */
 function find(files: ReadonlyMap<string, string>, [directory = "", , , , pattern = ""]: readonly string[]) {
@@ -89,7 +95,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
   };
   const historyFile = (number: number) => `/data/pg_wal/${historyOf(number)}.history`;
   const reading = (): Reading => ({
-    ...{ ...READING, failoverSlots: [], unusedSlots: [], tablespaces: [], raised: [], links: [] },
+    ...{ ...READING, slots: [], failoverSlots: [], unusedSlots: [], tablespaces: [], raised: [], links: [] },
     ...{ isPrimary: !world.files.has(SIGNAL), history: historyOf(server.timeline), ...server.reading },
   });
 
@@ -117,6 +123,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
     commands: {
       find: (args) => find(world.files, args),
       "/bin/postgres": () => ({}),
+      "/bin/pg_waldump": () => ({ stdout: walStatistics({}) }),
       "/bin/pg_controldata": () => ({
         stdout: Object.entries(server.control).reduce((text, line) => `${text}${line.join(": ")}\n`, ""),
       }),

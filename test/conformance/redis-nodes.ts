@@ -28,6 +28,7 @@ export function twoNodes() {
   const manifest = { changedAtMs: 0 };
   const listeners = { stdout: "LISTEN 0 511 *:6379 *:*" };
   const route = { stdout: "192.0.2.0/24 dev eth0", code: 0 };
+  const disk = { freeBytes: 1e9 };
   const nodeOf = (node: string) => {
     const hasSaved = () => redis.commands.includes("BGSAVE");
     const status = async (path: string) => ({
@@ -46,7 +47,11 @@ export function twoNodes() {
         ),
         ...[...lostAtMs].map(([name, timeMs]) => ({ name, online: false, lostAtMs: timeMs })),
       ];
-      return { ...ctx, fs: { ...ctx.fs, status }, cluster: { ...ctx.cluster, nodes } };
+      return {
+        ...ctx,
+        fs: { ...ctx.fs, status, freeBytes: async () => disk.freeBytes },
+        cluster: { ...ctx.cluster, nodes },
+      };
     };
     const degraded = async (): Promise<string> => {
       const report = await spec.monitor(context());
@@ -97,6 +102,7 @@ export function twoNodes() {
     two,
     params,
     manifest,
+    disk,
     route,
     listeners,
     inMaintenance,

@@ -12,7 +12,7 @@ import { Check } from "typebox/value";
 import { isAncestor } from "../../plugins/agents/postgresql/upstream.ts";
 import { withFollowers } from "../../plugins/agents/shared/replication/primary.ts";
 import { nodeSet, type ReplicationRecord } from "../../plugins/agents/shared/replication/record.ts";
-import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";
+import { firstRefusalOf, isSoleSuccessor, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";
 import { runs } from "../runs.ts";
 
 const REPLICAS = ["a", "b", "c"];
@@ -185,4 +185,24 @@ test("a follower leaves only when another has caught up, and the floor rises wit
   };
   assert.deepEqual(after([]), { followers: ["a", "b"], floor: 0 });
   assert.deepEqual(after(["a"]), { followers: ["a"], floor: 9 });
+});
+
+test("a primary from outside the cluster is adopted only if it is known to have the writes of all other copies", () => {
+  const promotedAt = (offset: number, history = "2") => ({ ...at(900, "3"), ancestors: [{ history, offset }] });
+  const closed = { isClosed: true, floor: 500 };
+  for (const [what, record, positions, expected] of [
+    ["the primary is back without more", {}, { a: promotedAt(500), p: at(500), b: at(400) }, true],
+    ["the primary has stopped cleanly", closed, { a: promotedAt(500) }, true],
+    ["a replica has followed it", closed, { a: promotedAt(500), b: { ...promotedAt(500), offset: 800 } }, true],
+    ["the primary has written on", {}, { a: promotedAt(500), p: at(501) }, false],
+    ["the primary has stopped later", closed, { a: promotedAt(499) }, false],
+    ["the primary has crashed, and is away", {}, { a: promotedAt(500), b: at(500) }, false],
+    ["a replica has more", {}, { a: promotedAt(500), p: at(500), b: at(501) }, false],
+    ["another was promoted too", closed, { a: promotedAt(500), b: promotedAt(510) }, false],
+    ["it has missed the last promotion", closed, { a: promotedAt(500, "1") }, false],
+    ["it has run in the primary's history", closed, { a: at(900) }, false],
+  ] as const) {
+    const all = new Map(Object.entries(structuredClone(positions)));
+    assert.equal(isSoleSuccessor({ ...RECORD, ...record, rival: "a" }, "a", all), expected, what);
+  }
 });

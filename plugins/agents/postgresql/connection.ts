@@ -63,14 +63,15 @@ async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<
   }
 }
 
-/**
- * Creates this node's slot on the primary, unless the promotion has done so for the recorded followers. If this fails,
- * repair.ts tries again.
- */
-async function ensureSlot(ctx: Ctx, { node }: Peer): Promise<void> {
-  const record = await readRecord(ctx.record);
-  if (record?.primary === node && record.followers.includes(ctx.node)) return;
+/** Creates this node's slot on the primary. If this fails, repair.ts tries again. */
+async function createSlot(ctx: Ctx, { node }: Peer): Promise<void> {
   await sql(ctx, createSlotsSql([slotOf(ctx.node)]), node).catch(() => undefined);
+}
+
+/** The promotion has created the slots of the recorded followers. */
+async function ensureSlot(ctx: Ctx, primary: Peer): Promise<void> {
+  const record = await readRecord(ctx.record);
+  if (record?.primary !== primary.node || !record.followers.includes(ctx.node)) await createSlot(ctx, primary);
 }
 
 /**
@@ -123,7 +124,7 @@ export async function reconnect(ctx: Ctx, primary: Peer, reading: Reading): Prom
     return `It keeps its old connection to ${primary.node}, because it cannot replicate from ${address}. Check the parameter addresses, listen_addresses, .pgpass and pg_hba.conf: ${reason}`;
   }
 
-  await ensureSlot(ctx, primary);
+  await createSlot(ctx, primary);
   await follow(ctx, primary);
   return undefined;
 }

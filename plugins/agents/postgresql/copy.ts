@@ -2,15 +2,18 @@
 
 import { AgentError, matchesSchema, parseJson, type ResourceReport } from "systole/sdk";
 import { exists, ifFailed } from "../shared/file-queries.ts";
+import { CannotKeep } from "../shared/kept-copies.ts";
+import { reinitCommand } from "../shared/replication/advice.ts";
 import { type Peer, resourceId } from "../shared/replication/peers.ts";
 import { recordHighWater } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
+import { allowDiscard, DISCARD, discardData, hasDataToKeep, mayDiscard, removeDiscardedData } from "./discard.ts";
 import { trustData } from "./examination.ts";
 import { HALF_COPIED, hasFile, isStandby } from "./files.ts";
 import { DAMAGE_SCAN } from "./health/condition.ts";
 import { forgetLostFiles } from "./health/lost-files.ts";
-import { begin, currentJob, KEYS, RECHECK_MS, reinitCommand, reportWaiting, wait } from "./jobs.ts";
-import { CopyPlan, copyOptions, directoriesOf, installCopy, planCopy } from "./layout.ts";
+import { begin, currentJob, KEYS, RECHECK_MS, reportWaiting, wait } from "./jobs.ts";
+import { CopyPlan, copyOptions, directoriesOf, installCopy, planCopy, spaceProblem } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { configurationFile } from "./server.ts";
 import { keepaliveConnectionTo, sql } from "./session.ts";
@@ -31,8 +34,13 @@ import { userFiles } from "./user-files.ts";
 export const REPLACE = "replace";
 /** State key, set for a new copy until it has streamed. If such a copy cannot start, copying again would not help. */
 export const UNPROVEN = "unproven-copy";
+/** The value of `REPLACE` for the former primary of an automatic failover. */
+const REWINDABLE = "rewindable";
 const PLAN = "copy-plan";
 const RETRY_MS = 15_000;
+/** The WAL that a server holds in normal operation. */
+const WAL_BYTES =
+  "SELECT pg_size_bytes(current_setting('max_wal_size')) + pg_size_bytes(current_setting('wal_keep_size'))";
 
 type Transfer = "rewinding" | "copying";
 
@@ -50,18 +58,48 @@ export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
   return await wait(ctx, `${problem} If it is to replace the last one, as after pg_upgrade: ${command}`);
 }
 
-/** Schedules a full copy from the primary. */
-export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport> {
+/** Schedules a full copy from the primary. `isRewindable`: a rewind would do, if the data's own writes did not count. */
+export async function replaceData(ctx: Ctx, why: string, isRewindable = false): Promise<ResourceReport> {
   ctx.log.warn(`Copying all data again: ${why}`);
-  await ctx.state.set(REPLACE, "yes");
+  await ctx.state.set(REPLACE, isRewindable ? REWINDABLE : "yes");
   await ctx.state.remove(KEYS.retry);
   return await wait(ctx, `The data is about to be copied again: ${why}`);
 }
 
-/** The operator action. A running standby is not given up unless the copy is possible. */
-export async function reinit(ctx: Ctx, primary: string): Promise<void> {
-  if ((await currentJob(ctx)) === undefined) await planCopy(ctx, primary);
-  await replaceData(ctx, "an operator asked for it.");
+/**
+ * Plans a copy. `problem`: why the old data cannot be kept, if giving it up would help. There is no plan if only a
+ * rewind would help, which renames no directory.
+ */
+async function planReplacement(ctx: Ctx, primary: string): Promise<{ plan?: CopyPlan; problem?: string | undefined }> {
+  try {
+    const plan = await planCopy(ctx, primary);
+    if (!(await hasDataToKeep(ctx))) return { plan };
+    return { plan, problem: await spaceProblem(ctx, plan, Number(await sql(ctx, WAL_BYTES, primary))) };
+  } catch (error) {
+    if (!(error instanceof CannotKeep) || (await ctx.state.get(REPLACE)) !== REWINDABLE) throw error;
+    return { problem: error.message };
+  }
+}
+
+/**
+ * The operator action. It keeps the old data, unless the instance already waits because that is impossible. A running
+ * standby is not given up unless the copy is possible.
+ */
+export async function reinit(ctx: Ctx, primary: string): Promise<"kept" | "discarded"> {
+  const job = await currentJob(ctx);
+  const replacement = job === "waiting" ? await ctx.state.get(REPLACE) : undefined;
+  const isPlanned = job === undefined || replacement !== undefined;
+  const { problem } = isPlanned ? await planReplacement(ctx, primary) : {};
+  if (problem === undefined) {
+    await replaceData(ctx, "an operator asked for it.");
+    return "kept";
+  }
+  if (replacement === undefined) throw new AgentError("generic", problem);
+
+  // Without `REPLACE`, the server starts, and repair.ts rewinds it.
+  await ctx.state.remove(replacement === REWINDABLE ? REPLACE : KEYS.retry);
+  await allowDiscard(ctx);
+  return "discarded";
 }
 
 /** Discards the WAL that only this copy has. pg_rewind writes standby.signal when it has finished. */
@@ -82,6 +120,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
   // From here on, the data counts as incomplete. A new standby.signal will show that pg_rewind has succeeded.
   await userFiles(ctx).unlink(`${dataDirectory}/standby.signal`);
+  await allowDiscard(ctx);
   await ctx.state.set(HALF_COPIED, "yes");
   await recordHighWater(ctx, undefined);
   await setAsideOtherFiles(ctx, entries);
@@ -93,16 +132,28 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   return await reportTransfer(ctx, "rewinding");
 }
 
+async function waitForRoom(ctx: Ctx, problem = ""): Promise<ResourceReport> {
+  await ctx.state.set(KEYS.retry, `${Date.now() + RETRY_MS}`);
+  const cause = `Its data may have writes that the primary lacks, and cannot be kept beside a new copy: ${problem}`;
+  return await wait(ctx, `${cause} To discard the data instead: ${reinitCommand(ctx)}`);
+}
+
 async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
-  const plan = await planCopy(ctx, primary.node);
+  const { plan, problem } = await planReplacement(ctx, primary.node);
+  if (plan === undefined || (problem !== undefined && !(await mayDiscard(ctx)))) return await waitForRoom(ctx, problem);
   await saveLocalFiles(ctx);
+  if (problem !== undefined) await discardData(ctx);
+
+  const shortage = await spaceProblem(ctx, plan, 0);
+  if (shortage !== undefined) throw new AgentError("generic", shortage);
   // Copy through the slot, so that it advances. During a long copy, an unused slot would be lost.
   const slot = slotOf(ctx.node);
   await sql(ctx, createSlotsSql([slot]), primary.node);
   await ctx.state.set(PLAN, JSON.stringify(plan));
   // The copy writes directly into a directory to which the old data may have a link, so the old data is no longer
   // valid.
-  if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
+  if (plan.linked.some(({ path, target }) => path === target) && (await hasDataToKeep(ctx)))
+    await ctx.state.set(HALF_COPIED, "yes");
 
   ctx.log.info(`Copying all data from ${primary.node}.`);
   const options = ["-X", "stream", "-c", "fast", ...copyOptions(plan), `--slot=${slot}`];
@@ -149,12 +200,13 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<Resource
   // Save the node's own files again, because they may have changed during a long copy.
   await saveLocalFiles(ctx);
   await restoreLocalFiles(ctx, plan.data.target);
+  await removeDiscardedData(ctx);
   await installCopy(ctx, plan);
   await recordHighWater(ctx, undefined);
   await trustData(ctx);
   await forgetLostFiles(ctx);
   await ctx.state.set(UNPROVEN, "yes");
-  for (const key of [HALF_COPIED, REPLACE, PLAN, DAMAGE_SCAN]) await ctx.state.remove(key);
+  for (const key of [HALF_COPIED, REPLACE, DISCARD, PLAN, DAMAGE_SCAN]) await ctx.state.remove(key);
   return await endTransfer(ctx);
 }
 
@@ -189,7 +241,7 @@ export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<Resource
   }
 
   if (!(await isStandby(ctx))) return await replaceData(ctx, `pg_rewind failed. ${ended ?? ""}`);
-  await ctx.state.remove(HALF_COPIED);
+  for (const key of [HALF_COPIED, DISCARD]) await ctx.state.remove(key);
   ctx.log.info("The data was rewound to the history of the primary (pg_rewind).");
   return await endTransfer(ctx);
 }

@@ -3,7 +3,7 @@
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
-import { publish, resourceId, withdraw } from "../shared/replication/peers.ts";
+import { publish, withdraw } from "../shared/replication/peers.ts";
 import { hasData } from "./files.ts";
 import { staleLockEnvironment } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -76,8 +76,4 @@ export async function wait(ctx: Ctx, problem: string): Promise<ResourceReport> {
 export async function reportWaiting(ctx: Ctx): Promise<ResourceReport> {
   await ctx.schedule.recheck(RECHECK_MS);
   return { state: "running", detail: "waiting", degraded: (await ctx.state.get(KEYS.problem)) ?? "It has no data." };
-}
-
-export function reinitCommand(ctx: Ctx): string {
-  return `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
 }

@@ -3,7 +3,7 @@
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { exists, isAccessible, isDone } from "../shared/file-queries.ts";
-import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
+import { CannotKeep, expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { parentOf } from "../shared/path-names.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
@@ -106,24 +106,29 @@ async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Pro
     // Servers of different versions can share the location of a tablespace, with one entry each.
     const isOwn = ownPaths.includes(path) && (source.link === WAL || entries.length === 1);
     if (entries.length > 0 && !isOwn)
-      throw new AgentError("generic", `${path} holds files that are not part of this database. Move them away.`);
+      throw new CannotKeep(`${path} holds files that are not part of this database. Move them away.`);
   }
-  if (problem !== undefined) throw new AgentError("generic", problem);
+  if (problem !== undefined) throw new CannotKeep(problem);
   return { ...source, path, target: `${path}${STAGING}` };
 }
 
-async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Promise<void> {
+/**
+ * Why the disks have too little room for the copy. `walBytes`: the room that must be left for the WAL of the new
+ * server.
+ */
+export async function spaceProblem(ctx: Ctx, plan: CopyPlan, walBytes: number): Promise<string | undefined> {
+  const walLink = plan.linked.some(({ link }) => link === WAL) ? WAL : "";
   const neededBytes = new Map<string, number>();
-  for (const { path, target, bytes } of directories) {
+  for (const { link, path, target, bytes } of directoriesOf(plan)) {
     const directory = target === path ? path : parentOf(path);
     const free = await userFiles(ctx).freeBytes(directory);
     const disk = (await userFiles(ctx).status(directory))?.device ?? "";
-    const needed = (neededBytes.get(disk) ?? 0) + bytes * SPACE_FACTOR;
+    const needed = (neededBytes.get(disk) ?? 0) + bytes * SPACE_FACTOR + (link === walLink ? walBytes : 0);
     neededBytes.set(disk, needed);
-    if (free >= needed) continue;
-    const sizes = `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(free / MIB)} are free`;
-    throw new AgentError("generic", `${sizes} beside ${path}. Old data is never deleted: free disk space.`);
+    if (free < needed)
+      return `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(free / MIB)} are free beside ${path}. Free disk space.`;
   }
+  return undefined;
 }
 
 /**
@@ -140,7 +145,7 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
 
   const own = await linkedPaths(ctx);
   if (!own.has(WAL) && (await succeeds(ctx, "mountpoint", "-q", `${dataDirectory}/${WAL}`)))
-    throw new AgentError("generic", `${dataDirectory}/${WAL} is a mount point. Make it a symbolic link.`);
+    throw new CannotKeep(`${dataDirectory}/${WAL} is a mount point. Make it a symbolic link.`);
   const wal = walDirectory ?? own.get(WAL);
 
   const data = await place(ctx, { link: "", location: dataDirectory, bytes }, []);
@@ -151,11 +156,10 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const all = [data, ...linked];
   for (const { path } of all) {
     const outer = all.find((other) => path.startsWith(`${other.path}/`));
-    if (outer !== undefined) throw new AgentError("generic", `${path} lies inside ${outer.path}. Move it out.`);
+    if (outer !== undefined) throw new CannotKeep(`${path} lies inside ${outer.path}. Move it out.`);
   }
 
   for (const { path, target } of all) if (target !== path) await userFiles(ctx).removeTree(target);
-  await checkFreeSpace(ctx, all);
   return { data, linked };
 }
 

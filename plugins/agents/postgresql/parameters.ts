@@ -93,7 +93,7 @@ export const parameters = Type.Object({
   synchronous: Type.Optional(
     Type.Enum(["on", "preferred", "off"], {
       description:
-        "`on`: each commit waits for one standby. `preferred`: the same, but only while a standby keeps receiving. Without it, `synchronous_standby_names` counts as you set it",
+        "`on`: each commit waits for one standby. `preferred`: the same, but only while a standby keeps receiving. `off`: none waits. Without it, `preferred`, unless you have set `synchronous_standby_names`",
     }),
   ),
   maxLag: Duration("With asynchronous replication, a standby that may lack writes older than this is not promoted", {
@@ -136,6 +136,7 @@ export const permissions = {
       "psql -XAtq -d * -c *",
       "pg_isready -q -d * -t *",
       "pg_controldata {dataDirectory}",
+      "pg_waldump -p {dataDirectory}/pg_wal ...",
       "pg_ctl stop -D {dataDirectory} -m * -t *",
       "postgres -C * -D {dataDirectory} ...",
       "postgres -V",
@@ -203,6 +204,8 @@ export const permissions = {
     "removeTree /**/*.systole-copy/**",
     "removeTree /**/*.systole-files",
     "removeTree {dataDirectory}/*",
+    "removeTree {dataDirectory}/pg_wal/*",
+    "removeTree {dataDirectory}/pg_tblspc/*/*",
     "createDirectory /**/*.kept-*",
     "createDirectory /**/*.systole-files",
     "move /** -> /**/*.kept-*/**",

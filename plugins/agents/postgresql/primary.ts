@@ -16,9 +16,10 @@ import { confirmPromotion } from "./promotion.ts";
 import { type Reading, read, replayedPosition, sampleOf } from "./reading.ts";
 import { serverNotice } from "./server.ts";
 import { sql } from "./session.ts";
-import { isConfigured, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
+import { configure, isConfigured, reconfigure } from "./settings.ts";
 import { standbySenders, stopServer } from "./shutdown.ts";
-import { dropSlotsBeyondSql } from "./slots.ts";
+import { dropSlotsBeyondSql, dropSlotsSql, orphanedSlots } from "./slots.ts";
+import { idleSettings, synchronousMode, synchronousSettings, waitsFor } from "./synchronous.ts";
 import { recordForks, withAncestors } from "./timelines.ts";
 
 /**
@@ -55,6 +56,16 @@ async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promi
   await sql(ctx, dropSlotsBeyondSql(limitBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
 }
 
+async function dropOrphanedSlots(ctx: Ctx, { slots }: Reading): Promise<void> {
+  if (slots.every(({ isActive }) => isActive)) return;
+  const standbys = (await ctx.cluster.nodes()).map(({ name }) => name).filter((name) => name !== ctx.node);
+  const orphans = orphanedSlots(slots, standbys);
+  if (orphans.length === 0) return;
+
+  ctx.log.info(`Dropping slots that belong to no standby: ${orphans.join(", ")}.`);
+  await sql(ctx, dropSlotsSql(orphans)).catch((error: unknown) => ctx.log.warn(`They stay: ${String(error)}`));
+}
+
 /** After a promotion by hand, takes over the WAL that the last primary has not archived. */
 async function takeOverBacklog(ctx: Ctx, reading: Reading, last: ReplicationRecord): Promise<void> {
   const fork = (await withAncestors(ctx, replayedPosition(reading))).ancestors?.at(-1);
@@ -80,8 +91,8 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   const claimed = await readRecord(ctx.record);
   if (claimed?.primary === ctx.node && claimed.isUnverified) await confirmPromotion(ctx, claimed);
 
-  // Whether commits may wait for a standby. Without the parameter, the server's own configuration decides that.
-  const mayWait = (hasReceiver: boolean) => ctx.params.synchronous === undefined || waitsFor(ctx, hasReceiver);
+  const mode = synchronousMode(ctx, reading);
+  const mayWait = (hasReceiver: boolean) => mode === "manual" || waitsFor(mode, hasReceiver);
   const archive = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
   const notice = { ...archive, ...(await serverNotice(ctx)) };
   const { report, record, hasReceiver } = await supervise(ctx, await measurePrimary(ctx, reading), { mayWait, notice });
@@ -91,10 +102,11 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   if (claimed !== undefined && claimed.primary !== ctx.node) await takeOverBacklog(ctx, reading, claimed);
   await recordPrimaryStart(ctx);
   await recordForks(ctx, reading);
+  await dropOrphanedSlots(ctx, reading);
   await releaseWal(ctx, reading);
 
   // Commits may stop waiting only after the record says so.
-  await applySynchronous(ctx, waitsFor(ctx, hasReceiver));
+  await applySynchronous(ctx, waitsFor(mode, hasReceiver));
   await recordHighWater(ctx, replayedPosition(reading));
   const problems = [report.degraded, await superviseArchive(ctx, reading), raisedLimitsProblem(ctx, reading)];
   const degraded = problems.filter((problem) => problem !== undefined).join(" ");
@@ -115,6 +127,8 @@ export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
     const { history, offset } = control.checkpoint;
     // `offset` is where the shutdown checkpoint begins. With `+ 1`, a successor must have that record too.
     if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
+    // After any other stop, the setting is the evidence that commits have waited (own-writes.ts).
+    if (!isUrgent && (await readRecord(ctx.record))?.isClosed) await configure(ctx, await idleSettings(ctx));
   } catch (error) {
     // The server has stopped, and a failed stop would fence the node.
     ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);

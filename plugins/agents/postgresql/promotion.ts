@@ -14,14 +14,15 @@ import { recordPrimaryStart } from "./examination.ts";
 import { isStandby, readControl } from "./files.ts";
 import { clearJob } from "./jobs.ts";
 import type { Ctx } from "./parameters.ts";
-import { acksOf, positionOf, type Reading } from "./reading.ts";
+import { positionOf, type Reading } from "./reading.ts";
 import { replayPinned, untilReplayed, verifyReplay } from "./replay.ts";
 import { recordResumption, resumablePosition } from "./resting.ts";
 import { configuredValue, rejectIfExited, serverNotice, startPrimary, untilReady } from "./server.ts";
 import { sql, Unavailable, walFileSql } from "./session.ts";
-import { configure, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
+import { configure, reconfigure } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
+import { firstAcks, firstSettings } from "./synchronous.ts";
 import { laterHistory, newestHistory, nextHistory, restoreHistories, withAncestors } from "./timelines.ts";
 import { lsnOf, parseHistory } from "./wal.ts";
 
@@ -30,14 +31,6 @@ const WAKE_AFTER_MS = 5 * POLL_MS;
 /** The timeline, and from the next line on its history file. No row until recovery has ended. */
 const NEW_TIMELINE = `SELECT t || E'\\n' || ${walFileSql("t || '.history'")}
 FROM (SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) t WHERE NOT pg_is_in_recovery()) promoted`;
-
-/**
- * The number of standbys that the first commits wait for. None receives yet (`false`), so with `synchronous=preferred`
- * it is 0.
- */
-function firstAcks(ctx: Ctx, standbyNames: string): number {
-  return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, false));
-}
 
 /**
  * Creates slots for the followers and for the old primary. Without its slot, the old primary would need a full copy
@@ -62,7 +55,7 @@ export async function resume(ctx: Ctx): Promise<void> {
   const own = await resumablePosition(ctx, control);
   if (own === undefined) throw new AgentError("generic", "Not promoted: another copy has become newer than this one.");
 
-  await configure(ctx, await synchronousSettings(ctx, waitsFor(ctx, false)));
+  await configure(ctx, await firstSettings(ctx));
   const acks = firstAcks(ctx, await configuredValue(ctx, "synchronous_standby_names"));
   const last = await readRecord(ctx.record);
   const claimed = await claimPrimary(ctx, own, { nextHistory: () => own.history, acks });
@@ -125,7 +118,7 @@ async function untilPromoted(ctx: Ctx, claimed: ReplicationRecord): Promise<void
  * (timelines.ts).
  */
 export async function promote(ctx: Ctx, received: Reading): Promise<void> {
-  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, false)));
+  await reconfigure(ctx, await firstSettings(ctx));
   const last = await readRecord(ctx.record);
   const newestLocal = laterHistory(await newestHistory(ctx), received.history);
 

@@ -11,6 +11,9 @@ import { ARCHIVE_SLOT, STANDBY_SLOTS, USER_SLOTS } from "./slots.ts";
 /** State key: the tablespaces of the last reading, one on each line. */
 export const TABLESPACES = "tablespaces";
 
+/** A name in `synchronous_standby_names` that no standby has. It marks the value as the agent's. */
+export const MANAGED_MARK = "systole_managed";
+
 const Names = Type.Array(Type.String());
 
 const Archiver = Type.Object({
@@ -58,10 +61,12 @@ const Reading = Type.Object({
   isPinned: Type.Boolean(),
   /** `synchronous_standby_names`; empty if no role's `synchronous_commit` waits for standbys. */
   standbyNames: Type.String(),
+  /** The administrator has set `synchronous_standby_names`, if only in a file that the agent's value overrides. */
+  hasManualNames: Type.Boolean(),
   /** `max_slot_wal_keep_size` is set, if only to -1. */
   hasSlotLimit: Type.Boolean(),
-  /** Whether it has slots that the agent has created for standbys. */
-  hasSlots: Type.Boolean(),
+  /** The slots that the agent has created for standbys. */
+  slots: Type.Array(Type.Object({ name: Type.String(), isActive: Type.Boolean() })),
   /** The most WAL that a primary's slot retains for a disconnected standby. */
   heldBytes: Type.Number(),
   /** The logical slots that are meant to survive a failover, if the server synchronizes slots. */
@@ -92,10 +97,14 @@ const REPLAY = `CASE WHEN NOT r THEN 'idle' WHEN pg_is_wal_replay_paused() THEN 
  * The values of `synchronous_commit` for the server and for all roles. If the agent's own role overrides the setting,
  * the server's value is taken from the files.
  */
-const COMMIT_LEVELS = `SELECT CASE WHEN source IN ('database', 'user', 'database user', 'global')
+export const COMMIT_LEVELS = `SELECT CASE WHEN source IN ('database', 'user', 'database user', 'global')
     THEN coalesce((SELECT f.setting FROM pg_file_settings f WHERE lower(f.name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1), 'on')
     ELSE setting END FROM settings WHERE name = 'synchronous_commit'
   UNION SELECT split_part(one, '=', 2) FROM pg_db_role_setting, unnest(setconfig) one WHERE starts_with(one, 'synchronous_commit=')`;
+
+/** The effective `synchronous_standby_names`, and the last value in the files that is not the agent's. */
+const STANDBY_NAMES = `SELECT current_setting('synchronous_standby_names') UNION ALL (SELECT setting FROM pg_file_settings
+  WHERE lower(name) = 'synchronous_standby_names' AND setting !~ '${MANAGED_MARK}' ORDER BY seqno DESC LIMIT 1)`;
 
 const ARCHIVER = `CASE WHEN current_setting('archive_mode') = 'on' THEN json_build_object('segmentBytes', (pg_control_init()).bytes_per_wal_segment,
   'waiting', (WITH ready AS (SELECT left(name, -6) file FROM pg_ls_dir('pg_wal/archive_status') name WHERE right(name, 6) = '.ready')
@@ -129,8 +138,9 @@ SELECT json_strip_nulls(json_build_object('isPrimary', NOT r, 'database', (pg_co
 'isPinned', current_setting('recovery_target_timeline') <> 'latest',
 'standbyNames', CASE WHEN EXISTS (SELECT FROM (${COMMIT_LEVELS}) levels (level) WHERE lower(level) NOT IN ('local', 'off', 'false', 'no', '0'))
   THEN current_setting('synchronous_standby_names') ELSE '' END,
+'hasManualNames', EXISTS (SELECT FROM (${STANDBY_NAMES}) names (value) WHERE value <> '' AND value !~ '${MANAGED_MARK}'),
 'hasSlotLimit', (SELECT source <> 'default' FROM settings WHERE name = 'max_slot_wal_keep_size'),
-'hasSlots', EXISTS (SELECT FROM ${STANDBY_SLOTS}),
+'slots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'isActive', active)), '[]') FROM ${STANDBY_SLOTS}),
 'heldBytes', coalesce((SELECT max(pg_current_wal_flush_lsn() - restart_lsn) FROM ${STANDBY_SLOTS} AND NOT r AND NOT active), 0),
 'failoverSlots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'isSynced', to_jsonb(s) -> 'synced')), '[]') FROM pg_replication_slots s
   WHERE to_jsonb(s) ->> 'failover' = 'true' AND wal_status <> 'lost' AND NOT temporary AND current_setting('sync_replication_slots', true) = 'on'),

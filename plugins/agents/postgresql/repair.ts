@@ -1,18 +1,22 @@
 // Repairs a PostgreSQL standby that does not stream from its primary. Data that cannot follow is copied again, and the
-// old directory is kept. pg_rewind, which discards the diverged writes, is used only for a former primary whose last
-// writes an automatic failover has given up.
+// old directory is kept. pg_rewind, which erases the diverged WAL, is used only for the former primary of an automatic
+// failover, and only if that WAL has no acknowledged write, or the operator gives it up.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
+import { reinitCommand } from "../shared/replication/advice.ts";
 import { isAdmitted } from "../shared/replication/follower.ts";
-import { isFailedPrimary } from "../shared/replication/histories.ts";
+import { failoverFrom } from "../shared/replication/histories.ts";
 import type { Peer } from "../shared/replication/peers.ts";
 import { noteSuperseded, provenanceOf } from "../shared/replication/provenance.ts";
-import { type Position, type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
+import { type HistoryEnd, type Position, readRecord } from "../shared/replication/record.ts";
 import { isReplayAsleep } from "./connection.ts";
 import { beginRewind, replaceData, waitAsForeign } from "./copy.ts";
+import { mayDiscard } from "./discard.ts";
 import { readControl } from "./files.ts";
-import { RECOVERING, reinitCommand } from "./jobs.ts";
+import { RECOVERING } from "./jobs.ts";
+import { mayHaveAcknowledgedWrites } from "./own-writes.ts";
 import type { Ctx } from "./parameters.ts";
+import type { Reading } from "./reading.ts";
 import { configuredValue } from "./server.ts";
 import { sql } from "./session.ts";
 import { findChildren } from "./shutdown.ts";
@@ -20,10 +24,9 @@ import { createSlotsSql, slotOf } from "./slots.ts";
 import { recordAbandonedTimeline } from "./timelines.ts";
 import { advanceWal, type Diagnosis, diagnose } from "./upstream.ts";
 
-async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primary: Peer, { history }: Position) {
-  // A rewind would also discard the files that a damaged primary has lost.
-  if (record === undefined || primary.notice?.condition === "damaged") return false;
-  return isFailedPrimary(record, ctx.node, history) && (await provenanceOf(ctx)) === undefined;
+async function mayRewind(ctx: Ctx, failover: HistoryEnd, end: Position): Promise<boolean> {
+  if (await mayDiscard(ctx)) return true;
+  return (await provenanceOf(ctx)) === undefined && !(await mayHaveAcknowledgedWrites(ctx, failover, end));
 }
 
 /**
@@ -36,8 +39,8 @@ async function mayStillGetWal(ctx: Ctx, diagnosis: Diagnosis): Promise<boolean> 
 }
 
 /**
- * Starts the repair that a standby needs, or returns why it does not stream. `received`: the end of its WAL; undefined
- * until it accepts connections. upstream.ts explains the diagnoses.
+ * Starts the repair that a standby needs, or returns why it does not stream. `reading`: undefined until it accepts
+ * connections. upstream.ts explains the diagnoses.
  *
  * - Another database waits for the operator.
  * - Compatible data is not changed. The primary gets a slot for it, and is advanced if the standby must see a fork.
@@ -47,9 +50,9 @@ export async function repair(
   ctx: Ctx,
   primary: Peer,
   replayed: Position,
-  received?: number,
+  reading?: Reading,
 ): Promise<ResourceReport | string> {
-  const isReady = received !== undefined;
+  const isReady = reading !== undefined;
   try {
     const diagnosis = await diagnose(ctx, primary.node, replayed);
     if (diagnosis === "foreign") return await waitAsForeign(ctx);
@@ -58,13 +61,19 @@ export async function repair(
     const isCompatible = diagnosis === "compatible" || (!isReady && (await mayStillGetWal(ctx, diagnosis)));
     // A missing slot is all that keeps a standby from a primary that was restored from a backup.
     if (isCompatible) await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
-    if (isCompatible && isReady && replayed.history !== record?.history) await advanceWal(ctx, primary.node, received);
+    if (isCompatible && isReady && replayed.history !== record?.history)
+      await advanceWal(ctx, primary.node, reading.offset);
     if (isCompatible)
       return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log, or copy the data again: ${reinitCommand(ctx)}`;
 
     if (!isAdmitted(record, primary))
       return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
-    if (diagnosis === "diverged" && isReady && (await mayRewind(ctx, record, primary, replayed)))
+
+    // A rewind would also discard the files that a damaged primary has lost.
+    const canRewind = diagnosis === "diverged" && isReady && primary.notice?.condition !== "damaged";
+    const failover = canRewind && record ? failoverFrom(record, ctx.node, replayed.history) : undefined;
+    if (failover !== undefined && reading?.isSettled !== true) return RECOVERING;
+    if (failover !== undefined && (await mayRewind(ctx, failover, replayed)))
       return await beginRewind(ctx, primary.node);
 
     await recordAbandonedTimeline(ctx, replayed);
@@ -72,7 +81,7 @@ export async function repair(
     // Data that is more than merely behind is not elected from now on, and does not stop elections either.
     if (!isBehind || (await provenanceOf(ctx)) !== undefined) await noteSuperseded(ctx);
     const why = isBehind ? "has removed WAL that this standby needs" : "has another history";
-    return await replaceData(ctx, `${primary.node} ${why}.`);
+    return await replaceData(ctx, `${primary.node} ${why}.`, failover !== undefined);
   } catch (error) {
     if (!(error instanceof AgentError) || error.code !== "generic") throw error;
     return `It cannot replicate from ${primary.node}: ${error.message}`;

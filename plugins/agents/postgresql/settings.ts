@@ -11,12 +11,10 @@ import { userFiles } from "./user-files.ts";
 const SLOT_SYNC_VERSION = 17;
 /** Both ends detect a dead connection after this time. A stopping primary waits as long for an unreachable standby. */
 const LINK_TIMEOUT = "15s";
-/** A name in `synchronous_standby_names` that no standby has. It marks the value as the agent's. */
-const MARK = "systole_managed";
 
-type Settings = Readonly<Record<string, string | undefined>>;
+export type Settings = Readonly<Record<string, string | undefined>>;
 
-async function linesOf({ fs, params }: Ctx): Promise<readonly string[]> {
+export async function linesOf({ fs, params }: Ctx): Promise<readonly string[]> {
   const text = (await fs.readText(`${params.dataDirectory}/postgresql.auto.conf`)) ?? "";
   return text.split("\n").filter((line) => line !== "");
 }
@@ -62,21 +60,4 @@ export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSl
     wal_receiver_timeout: LINK_TIMEOUT,
     wal_retrieve_retry_interval: "1s",
   };
-}
-
-/** Whether the parameter `synchronous` makes commits wait. `hasReceiver`: a standby would confirm them. */
-export function waitsFor({ params }: Ctx, hasReceiver: boolean): boolean {
-  return params.synchronous === "on" || (params.synchronous === "preferred" && hasReceiver);
-}
-
-/**
- * The settings for the parameter `synchronous`. With `waits`, commits wait for any one node. The list has all nodes,
- * whatever their health, so no commit can slip through while it changes. Without the parameter, only a value that the
- * agent has written is removed.
- */
-export async function synchronousSettings(ctx: Ctx, waits: boolean): Promise<Settings> {
-  if (ctx.params.synchronous === undefined)
-    return (await linesOf(ctx)).some((line) => line.includes(MARK)) ? { synchronous_standby_names: undefined } : {};
-  const names = (await ctx.cluster.nodes()).map(({ name }) => `"${name}"`);
-  return { synchronous_standby_names: waits ? `ANY 1 (${[MARK, ...names].join(", ")})` : "" };
 }

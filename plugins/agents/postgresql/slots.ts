@@ -1,6 +1,11 @@
 // SQL for the agent's replication slots: one for each standby on the primary, and one on every server for the WAL that
 // is not archived yet.
 
+import { createHash } from "node:crypto";
+
+const MAX_NAME_LENGTH = 63;
+const HASH_DIGITS = 16;
+
 /** No node's slot has this name. */
 export const ARCHIVE_SLOT = "systole__archive";
 
@@ -16,10 +21,33 @@ export const USER_SLOTS = `pg_replication_slots s WHERE NOT (${IS_MANAGED}) AND 
 /** Drops the unused slots for standbys. On a former primary, they would only retain WAL. */
 export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM ${STANDBY_SLOTS} AND NOT active`;
 
-/** The replication slot of a node. Slot names allow fewer characters than node names. */
+/** Slot names allow fewer characters than node names. An escape is `_` and two digits, so `__` never occurs. */
+function fullSlotName(node: string): string {
+  return `systole_${node.replace(/[^a-z0-9]/g, (character) => `_${character.charCodeAt(0).toString(16)}`)}`;
+}
+
+/** The replication slot of a node. A name that would be too long ends in a hash instead. */
 export function slotOf(node: string): string {
-  const escaped = node.replace(/[^a-z0-9]/g, (character) => `_${character.charCodeAt(0).toString(16)}`);
-  return `systole_${escaped}`.slice(0, 63);
+  const name = fullSlotName(node);
+  if (name.length <= MAX_NAME_LENGTH) return name;
+
+  const suffix = `__${createHash("sha256").update(node).digest("hex").slice(0, HASH_DIGITS)}`;
+  return name.slice(0, MAX_NAME_LENGTH - suffix.length) + suffix;
+}
+
+/**
+ * The unused slots that belong to none of these standbys, such as that of a removed node. A stored slot may have a
+ * standby's name merely cut to length. It retains that standby's WAL until the standby streams through its own slot.
+ */
+export function orphanedSlots(
+  slots: readonly { readonly name: string; readonly isActive: boolean }[],
+  standbys: readonly string[],
+): string[] {
+  const active = slots.filter(({ isActive }) => isActive).map(({ name }) => name);
+  const needed = standbys
+    .filter((node) => !active.includes(slotOf(node)))
+    .flatMap((node) => [slotOf(node), fullSlotName(node).slice(0, MAX_NAME_LENGTH)]);
+  return slots.map(({ name }) => name).filter((name) => !active.includes(name) && !needed.includes(name));
 }
 
 /** Slot names need no quoting: they have only letters, digits and underscores. */

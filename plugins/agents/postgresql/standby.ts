@@ -27,8 +27,10 @@ import { type Reading, readIfReady, replayedPosition, replayLagBytes } from "./r
 import { repair, repairUnready } from "./repair.ts";
 import { unblockReplay } from "./replay.ts";
 import { sql } from "./session.ts";
+import { reconfigure } from "./settings.ts";
 import { DROP_SLOTS, dropSlotsSql } from "./slots.ts";
 import { bringUp } from "./startup.ts";
+import { idleSettings } from "./synchronous.ts";
 import { isLeftBehind } from "./timelines.ts";
 import { isFollowing } from "./upstream.ts";
 
@@ -82,6 +84,7 @@ async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRe
       await ctx.schedule.recheck(RECHECK_MS);
       return (await bringUp(ctx)) ?? RECOVERING;
     }
+    await reconfigure(ctx, await idleSettings(ctx));
     await followBacklog(ctx, reading, primary);
     await dropSupersededSlots(ctx, reading, primary);
     await scanIfDue(ctx, reading);
@@ -106,7 +109,7 @@ async function monitorIncompatible(ctx: Ctx, reading: Reading, primary: Peer, ma
   await ctx.promotionScore(SCORES.never);
   await ctx.schedule.recheck(RECHECK_MS);
   const outcome = mayRepair
-    ? await repair(ctx, primary, replayedPosition(reading), reading.offset)
+    ? await repair(ctx, primary, replayedPosition(reading), reading)
     : `It cannot follow ${primary.node} until its data is repaired.`;
   return typeof outcome === "string"
     ? ({ state: "running", detail: "not replicating", degraded: outcome } as const)
@@ -168,7 +171,7 @@ export async function monitorFollower(
   }
 
   // Slots for standbys are left from its time as the primary, and would only retain WAL.
-  if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
+  if (reading.slots.length > 0) await sql(ctx, DROP_SLOTS);
   const replayed = replayedPosition(reading);
   const isStreaming = reading.isStreaming && !isJustConnected;
   await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
@@ -190,7 +193,7 @@ export async function monitorFollower(
 
   const outcome =
     mayRepair && !isInSync && !isJustConnected
-      ? await repair(ctx, primary, replayed, reading.offset)
+      ? await repair(ctx, primary, replayed, reading)
       : `It is not connected to ${primary.node}.`;
   if (typeof outcome !== "string") return outcome;
   const problem = reading.replay === "paused" ? `It cannot follow ${primary.node}. ${PAUSED}` : outcome;

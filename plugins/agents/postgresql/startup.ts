@@ -3,6 +3,7 @@
 
 import type { ResourceReport } from "systole/sdk";
 import { isSameFile } from "../shared/file-queries.ts";
+import { reinitCommand } from "../shared/replication/advice.ts";
 import { isAccepted, SCORES } from "../shared/replication/election.ts";
 import { isAdmitted } from "../shared/replication/follower.ts";
 import { primaryOf, publish, readPeers } from "../shared/replication/peers.ts";
@@ -11,7 +12,7 @@ import { copyFrom, REPLACE, waitAsForeign } from "./copy.ts";
 import { examineData } from "./examination.ts";
 import { hasData, readControl } from "./files.ts";
 import { isDiskStillHung } from "./health/disks.ts";
-import { clearJob, reinitCommand, wait } from "./jobs.ts";
+import { clearJob, wait } from "./jobs.ts";
 import { canWrite, missingTablespace } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";

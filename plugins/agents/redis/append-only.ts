@@ -1,7 +1,8 @@
 // Finds the replication offset that the append-only file of a crashed primary reaches. The marker in the data
 // (position.ts) holds the offset only as of a monitor. But the file grows by the same commands as the replication
 // stream, so its growth since then is a lower bound of what the primary wrote: only pings and acknowledgements are not
-// in the file. The file's timestamps are not in the stream, and are subtracted.
+// in the file. The file's timestamps are not in the stream, and are subtracted. A file that has not grown at all, on a
+// primary or a replica, also gives an upper bound.
 
 import { systemCalls } from "systole/sdk";
 import { bytesAt, statusOf, textOf } from "../shared/file-queries.ts";
@@ -15,6 +16,11 @@ import type { Ctx } from "./parameters.ts";
  * time in seconds and the offset at the last reading since.
  */
 const MARKED_SIZE = "marked-size";
+/**
+ * State key: four words. The history and the offset at the first reading with the file's present size; then that size,
+ * and the time in seconds of the last reading.
+ */
+const FILE_END = "file-end";
 /** The annotation that `aof-timestamp-enabled` puts before the first write of each second. */
 const TIMESTAMP = { pattern: /#TS:\d{10}\r\n/g, bytes: 16 };
 /** Bounds the work of a monitor. */
@@ -50,6 +56,32 @@ export async function recordFileSize(ctx: Ctx, server: Server, marker: Position,
 async function isRewrittenSince(ctx: Ctx, manifest: string, epochSeconds: number): Promise<boolean> {
   const status = await statusOf(systemCalls(ctx, ctx.params.user), manifest, { followLinks: false });
   return status === undefined || Math.floor(status.modifiedAtMs / 1_000) >= epochSeconds;
+}
+
+/** Called while the server is the primary or streams from it. */
+export async function recordFileEnd({ state }: Ctx, { appendOnlyFile, hasBacklog }: Server, now: Position) {
+  if (appendOnlyFile === undefined || !hasBacklog) return;
+
+  const { bytes, readAtMs } = appendOnlyFile;
+  const [history, offset, lastBytes] = (await state.get(FILE_END))?.split(" ") ?? [];
+  const isUnchanged = history === now.history && Number(lastBytes) === bytes;
+  const words = [now.history, isUnchanged ? offset : now.offset, bytes, Math.floor(readAtMs / 1_000)];
+  // A lazy write is safe: an earlier value proves less.
+  await state.set(FILE_END, words.join(" "), { lazy: true });
+}
+
+/** Whether the file is known to have no write after this point. */
+export async function isUnwrittenAfter(
+  ctx: Ctx,
+  { appendOnlyFile }: Server,
+  point: Pick<Position, "history" | "offset">,
+): Promise<boolean> {
+  const [history, offset, bytes, epochSeconds] = (await ctx.state.get(FILE_END))?.split(" ") ?? [];
+  if (appendOnlyFile === undefined || history !== point.history) return false;
+  if (Number(offset) > point.offset || appendOnlyFile.bytes > Number(bytes)) return false;
+
+  const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  return !(await isRewrittenSince(ctx, manifest, Number(epochSeconds)));
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import { matchesSchema, parseJson, type Static, systemCalls, Type } from "systole/sdk";
 import { hexAt, systemCodeOf } from "../shared/file-queries.ts";
+import { provenanceOf } from "../shared/replication/provenance.ts";
 import type { Connection } from "./client.ts";
 import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
 import { exists, keptName, modifiedSeconds, Obstacle } from "./files.ts";
@@ -65,7 +66,10 @@ export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown
     const now = await recordPersistence(ctx, redis, await read(redis));
     // The append-only file is configured, but off or stale. Without a save point, the server would exit with its data
     // in neither file.
-    if (now?.isAppendOnly === false && (await ctx.state.get(CONFIGURED)) === "true")
+    const isConfigured = (await ctx.state.get(CONFIGURED)) === "true";
+    // The writes that it has taken outside the cluster are on no other node.
+    const hasOwnWrites = (await provenanceOf(ctx)) === "written";
+    if (now?.isAppendOnly === false && (isConfigured || hasOwnWrites))
       await redis.attempt("CONFIG", "SET", "save", "86400 1");
     return now;
   }).catch(() => undefined);

@@ -12,12 +12,14 @@ import { noteUnknownWrites, recordHighWater, setProvenance } from "../shared/rep
 import {
   forksOf,
   type HistoryEnd,
+  MAX_FORKS,
+  NotCommitted,
   type Position,
   type ReplicationRecord,
   readRecord,
   updateRecord,
 } from "../shared/replication/record.ts";
-import { recordFileSize } from "./append-only.ts";
+import { recordFileEnd, recordFileSize } from "./append-only.ts";
 import { type Command, type Connection, errorCode } from "./client.ts";
 import { detachFromClients } from "./clients.ts";
 import { liveSetting } from "./login.ts";
@@ -111,6 +113,7 @@ async function updateMarker(
   position: Position,
 ): Promise<string | undefined> {
   const { marker, hasKeys, appendOnlyFile } = reading;
+  await recordFileEnd(ctx, reading, position);
   const isCurrent = marker?.history === position.history && (await isUnwrittenSince(ctx, marker, reading));
   if (isCurrent && !(await mayRefuseWrites(redis, reading))) {
     await recordWrites(ctx, marker, reading, 0);
@@ -276,6 +279,22 @@ export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: 
   return await read(redis);
 }
 
+/**
+ * Notes the writes of a server that was promoted outside the cluster, and where their history began. Its data will not
+ * show that after a restart. Without quorum the fork stays unknown, and only an operator can choose this copy.
+ */
+async function noteManualHistory(ctx: Ctx, reading: Reading, { history }: Position): Promise<void> {
+  await noteUnknownWrites(ctx);
+  await updateRecord(ctx.record, (record) => {
+    const parent = record && parentIn(ctx, reading, record);
+    if (record === undefined || parent === undefined) return undefined;
+    const others = (record.forks ?? []).filter((fork) => fork.history !== history);
+    return { ...record, forks: [...others, { history, parent }].slice(-MAX_FORKS) };
+  }).catch((error: unknown) => {
+    if (!(error instanceof NotCommitted)) throw error;
+  });
+}
+
 function pauseCommand(ctx: Ctx): Command {
   return ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
 }
@@ -290,7 +309,7 @@ async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Pr
   const position = currentPosition(paused, await readRecord(ctx.record));
   // A marker of its own history would make an unchanged copy look diverged.
   if (isManual && paused.isUnwritten) return position;
-  if (isManual) await noteUnknownWrites(ctx);
+  if (isManual) await noteManualHistory(ctx, paused, position);
 
   const marker = nextMarker(paused, position);
   return (await storeMarker(redis, marker, [UNPAUSE], [pauseCommand(ctx)])) ? marker : position;

@@ -5,7 +5,8 @@
 // position that a primary stores in the data (position.ts). docs/internals/replication.md has the other terms.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { refusalAdvice } from "../shared/replication/advice.ts";
+import { CannotKeep } from "../shared/kept-copies.ts";
+import { refusalAdvice, reinitCommand } from "../shared/replication/advice.ts";
 import { recordContact } from "../shared/replication/contact.ts";
 import {
   formatRefusal,
@@ -18,10 +19,11 @@ import {
 } from "../shared/replication/election.ts";
 import { isAdmitted, registerFollower, reportFollower } from "../shared/replication/follower.ts";
 import { addressOf } from "../shared/replication/parameters.ts";
-import { type Peer, publish, readPeers, resourceId } from "../shared/replication/peers.ts";
+import { type Peer, publish, readPeers } from "../shared/replication/peers.ts";
 import { hasRegressed, noteSuperseded, recordHighWater, setProvenance } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import type { Refusal } from "../shared/replication/rules.ts";
+import { recordFileEnd } from "./append-only.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
 import { closeRemainingClients, conditionOf } from "./clients.ts";
 import { keepSnapshotInBackground, mayHaveOwnWrites } from "./keeping.ts";
@@ -46,7 +48,7 @@ async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: read
   expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, primary)));
 }
 
-/** Replaces the data with a full copy. The caller must have kept a snapshot of it. */
+/** Replaces the data with a full copy. The caller must have kept a snapshot of it, or have consent to discard it. */
 export async function copyFrom(ctx: Ctx, redis: Connection, primary: Peer): Promise<void> {
   await ctx.promotionScore(SCORES.never);
   // REPLICAOF NO ONE gives the server a new replication id, which rules out a partial resynchronization.
@@ -73,7 +75,8 @@ async function keepAndFollow(ctx: Ctx, redis: Connection, reading: Reading, prim
   } catch (error) {
     if (!(error instanceof AgentError) || error.code !== "generic") throw error;
     await noteSuperseded(ctx);
-    return `${problem}, and is not replaced until it can be kept. ${error.message}`;
+    const remedy = error instanceof CannotKeep ? ` To discard the data instead: ${reinitCommand(ctx)}` : "";
+    return `${problem}, and is not replaced until it can be kept. ${error.message}${remedy}`;
   }
 
   await copyFrom(ctx, redis, primary);
@@ -88,9 +91,8 @@ async function connect(ctx: Ctx, redis: Connection, reading: Reading, primary: P
   const position = reading.hasKeys ? await ownPosition(ctx, reading) : undefined;
   if (position !== undefined) {
     if (record === undefined) return `The cluster has not recorded which database ${primary.node} serves yet.`;
-    const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
     if (position.database !== record.database)
-      return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${command}`;
+      return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${reinitCommand(ctx)}`;
     if (await mayHaveOwnWrites(ctx, record, reading, position))
       return await keepAndFollow(ctx, redis, reading, primary);
   }
@@ -141,6 +143,7 @@ export async function monitorFollower(
   if (own !== undefined) {
     await recordMembership(ctx, marker !== undefined);
     await setProvenance(ctx, undefined);
+    await recordFileEnd(ctx, reading, own);
     const durable = marker?.history === own.history ? marker : own;
     // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
     const isNamed = durable === marker || own.history === record?.history;

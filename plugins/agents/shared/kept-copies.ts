@@ -1,7 +1,7 @@
 // When an agent replaces a node's data, it keeps the old data under a name with `.kept-TIME`. This file names such
 // copies, and adds a warning about them to the monitor's report.
 
-import { type BaseContext, matchesSchema, parseJson, type ResourceReport, Type } from "systole/sdk";
+import { AgentError, type BaseContext, matchesSchema, parseJson, type ResourceReport, Type } from "systole/sdk";
 
 /** State key: the last `Search`. */
 const SEARCH = "kept-copies";
@@ -16,6 +16,13 @@ const MAX_LIST_LENGTH = 400;
 const Search = Type.Object({ endedMs: Type.Number(), count: Type.Integer() });
 
 type Ctx = Pick<BaseContext<unknown>, "state">;
+
+/** The disk has no room for a kept copy, or its layout allows none. */
+export class CannotKeep extends AgentError {
+  constructor(problem: string) {
+    super("generic", problem);
+  }
+}
 
 export function keptSuffix(time = new Date()): string {
   return `.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
@@ -52,6 +59,6 @@ export async function withKeptCopies(
     (_, index) => index === 0 || paths.slice(0, index + 1).join(", ").length <= MAX_LIST_LENGTH,
   );
   const more = named.length < paths.length ? `, and ${paths.length - named.length} more` : "";
-  const advice = "It may have writes that the primary lacks. Salvage what you need, then delete it.";
+  const advice = "Writes that the primary lacks may be left behind in it. Salvage what you need, then delete it.";
   return withWarning(report, `Replaced data is kept in ${named.join(", ")}${more}. ${advice}`);
 }

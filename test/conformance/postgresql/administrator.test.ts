@@ -142,6 +142,10 @@ test("only an automatic failover names a failed primary, whose data may be rewou
   const fork = { history: "00000001", offset: 500 };
   for (const [record, proof] of [
     [{}, { failedPrimary: "node2" }],
+    [
+      { acks: 1, followers: ["node1"] },
+      { failedPrimary: "node2", isSynchronous: true },
+    ],
     [{ isClosed: true }, { isLossless: true }],
     [{ accepted: "node1" }, {}],
     [{ primaries: ["node2"] }, {}],

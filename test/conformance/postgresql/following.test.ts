@@ -7,6 +7,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AgentError } from "systole/sdk";
+import { walStatistics } from "../postgresql-fake.ts";
 import { useClock } from "../redis-nodes.ts";
 import { instance, spec } from "./instance.ts";
 
@@ -99,6 +101,49 @@ for (const [what, record, upstream, expected] of SITUATIONS)
     assert.equal(await outcomeOf(standby), expected);
     assert.equal(standby.stored().followers.length, expected === "follows" ? 1 : 0);
   });
+
+const SYNCHRONOUS = { ...FAILOVER, parent: { ...FAILOVER.parent, isSynchronous: true } };
+/** The record, the WAL after the fork, how many commits the server's settings let wait, and the expected outcome. */
+const FAILED_PRIMARIES = [
+  ["an asynchronous commit", FAILOVER, { "Transaction/COMMIT": 1 }, 100, "kept"],
+  ["a prepared transaction", FAILOVER, { "Transaction/PREPARE": 1 }, 100, "kept"],
+  ["an aborted prepared transaction", FAILOVER, { "Transaction/ABORT_PREPARED": 1 }, 100, "kept"],
+  ["only an aborted transaction", FAILOVER, { "Heap/INSERT": 9, "Transaction/ABORT": 1 }, 0, "rewound"],
+  ["commits that were waiting", SYNCHRONOUS, { "Transaction/COMMIT": 100 }, 100, "rewound"],
+  ["more commits than can have waited", SYNCHRONOUS, { "Transaction/COMMIT": 101 }, 100, "kept"],
+  ["a commit, and settings that let it pass", SYNCHRONOUS, { "Transaction/COMMIT": 1 }, 0, "kept"],
+] as const;
+
+for (const [what, record, counts, maxWaiting, expected] of FAILED_PRIMARIES)
+  test(`a failed primary with ${what}: ${expected}`, async () => {
+    const standby = standbyOf(record);
+    standby.answers.set("pg_waldump", { stdout: walStatistics(counts) }).set("bool_and", { stdout: `${maxWaiting}` });
+    assert.equal(await outcomeOf(standby), expected);
+    assert.match(standby.ran("pg_waldump").join(), /-t 1 -s 0\/190 -e 0\/1F4 /);
+  });
+
+test("a failed primary whose WAL cannot be read is kept", async () => {
+  for (const isMissing of [true, false]) {
+    const standby = standbyOf(SYNCHRONOUS);
+    standby.answers.set("bool_and", { stdout: "100" }).set("pg_waldump", () => {
+      if (isMissing) throw new AgentError("not-installed", "pg_waldump is missing.");
+      return { stdout: "" };
+    });
+    assert.equal(await outcomeOf(standby), "kept");
+  }
+});
+
+test("the consent to discard data ends with the next promotion", async () => {
+  for (const [term, expected] of [
+    ["2", "rewound"],
+    ["1", "kept"],
+  ] as const) {
+    const standby = standbyOf({ ...FAILOVER, term: 2 });
+    standby.answers.set("pg_waldump", { stdout: walStatistics({ "Transaction/COMMIT": 1 }) });
+    await standby.context().state.set("discard", term);
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
 
 test("a failed primary is not rewound to a damaged one", async () => {
   assert.equal(await outcomeOf(standbyOf(FAILOVER, {}, { condition: "damaged" })), "kept");

@@ -2,8 +2,8 @@
 // damaged files and store the result, because an election has no time for a scan.
 
 import { matchesSchema, parseJson, type Run, Type } from "systole/sdk";
+import { reinitCommand } from "../../shared/replication/advice.ts";
 import type { Condition } from "../../shared/replication/peers.ts";
-import { reinitCommand } from "../jobs.ts";
 import type { Ctx } from "../parameters.ts";
 import type { Reading } from "../reading.ts";
 import { accessProblem } from "./access.ts";

@@ -11,6 +11,7 @@ import type { Ctx } from "../parameters.ts";
 import { measurePrimary } from "../primary.ts";
 import { type Reading, read } from "../reading.ts";
 import { CHECKPOINT, replicationLoginError, SEGMENTS, sql } from "../session.ts";
+import { synchronousMode } from "../synchronous.ts";
 import { startOf } from "../wal.ts";
 
 /** What a standby holds: its oldest WAL segment, without the timeline, and its usable copies of logical slots. */
@@ -57,7 +58,7 @@ export async function releaseSenders(ctx: Ctx, isCutOff: boolean): Promise<void>
 }
 
 /** Why the target would have too few standbys. */
-async function replicationProblem(ctx: Ctx, { last }: Measurement, target: string): Promise<string | undefined> {
+async function replicationProblem(ctx: Ctx, reading: Reading, { last }: Measurement, target: string) {
   const error = await replicationLoginError(ctx, target);
   if (error !== undefined)
     return `${ctx.node} could not replicate from ${target}. Check listen_addresses, .pgpass and pg_hba.conf: ${error}`;
@@ -65,7 +66,7 @@ async function replicationProblem(ctx: Ctx, { last }: Measurement, target: strin
   const isLinked = (node: string): boolean => last.links.some((link) => link.node === node);
   const others = (await readPeers(ctx)).filter(({ node }) => node !== target && isLinked(node));
   const standbys = [ctx.node, ...others.filter(({ notice }) => !notice?.refusedBy?.includes(target))];
-  const needed = ctx.params.synchronous === "preferred" ? 0 : last.acks;
+  const needed = synchronousMode(ctx, reading) === "preferred" ? 0 : last.acks;
   if (standbys.length >= needed) return undefined;
   return `Commits on ${target} would wait, because too few synchronous standbys would be left.`;
 }
@@ -106,7 +107,8 @@ export async function vetoSwitchover(ctx: Ctx, { target, isPreview }: Switchover
   const lag = await switchoverProblem(ctx, measurement, target);
   if (lag !== undefined || target === undefined) return lag;
 
-  const problem = (await replicationProblem(ctx, measurement, target)) ?? (await holdingsProblem(ctx, reading, target));
+  const problem =
+    (await replicationProblem(ctx, reading, measurement, target)) ?? (await holdingsProblem(ctx, reading, target));
   if (!isPreview && problem === undefined) await disconnectSilentStandbys(ctx, measurement);
   return problem;
 }

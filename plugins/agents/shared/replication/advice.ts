@@ -13,6 +13,10 @@ const SETTLE_MS = 5_000;
 /** State key: since when no copy has qualified, as `MILLISECONDS SITUATION`. */
 const STUCK = "stuck";
 
+export function reinitCommand(ctx: Instance): string {
+  return `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+}
+
 /** Whether the term (the count of promotions), the online nodes and the instances have not changed for `SETTLE_MS`. */
 async function hasSettled(ctx: Instance): Promise<boolean> {
   const online = (await ctx.cluster.nodes()).filter((node) => node.online).map(({ name }) => name);

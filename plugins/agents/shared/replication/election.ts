@@ -31,6 +31,7 @@ import {
   chosenNode,
   competitorsOf,
   firstRefusalOf,
+  isSoleSuccessor,
   newerThan,
   type Refusal,
   reachOf,
@@ -63,6 +64,8 @@ const DEFECT_PENALTY = 50;
  * monitors take late positions into account.
  */
 const PEERS_TIMEOUT_MS = 1_000;
+/** How long a promotion waits to hear that the last primary is demoted. That normally takes milliseconds. */
+const DEMOTION_TIMEOUT_MS = 5_000;
 /** How long a primary that was demoted without reaching its replicas (link-loss.ts) leaves the role to them. */
 const YIELD_MS = 10_000;
 /** State key for an operator's choice before the first promotion, when there is no record yet. */
@@ -151,6 +154,19 @@ async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
   );
 }
 
+/** Adopts a copy that has run as a primary outside the cluster, once the peers' positions show that it lacks nothing. */
+async function adoptSoleSuccessor(ctx: Instance, own: Position): Promise<void> {
+  await updateRecord(ctx.record, async (record) => {
+    const peers = await readPeers(ctx);
+    const isDecided = ({ notice }: Peer) =>
+      notice?.role === "empty" || notice?.isUnfit === true || finalPosition(notice, record) !== undefined;
+    if (record === undefined || !peers.every(isDecided)) return undefined;
+
+    const isSole = isSoleSuccessor(record, ctx.node, positionsOf(ctx, record, own, peers));
+    return isSole ? { ...record, primaries: [ctx.node] } : undefined;
+  });
+}
+
 /** Publishes the final position of this copy, undefined if it is not known yet. */
 export async function publishPosition(ctx: Instance, own: Position | undefined, condition?: Condition): Promise<void> {
   if ((await provenanceOf(ctx)) === "written") await recordRival(ctx);
@@ -208,6 +224,7 @@ export async function standForElection(
 ): Promise<Verdict> {
   await endContact(ctx);
   await publishPosition(ctx, own, condition);
+  if ((await provenanceOf(ctx)) === "written") await adoptSoleSuccessor(ctx, own);
   const record = await readRecord(ctx.record);
   const term = termOf(record);
   if (isImminent) await untilPeersPublished(ctx, term);
@@ -284,8 +301,8 @@ function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, pe
 
 /**
  * What this election proves about the writes that the new primary lacks: there are none (`isLossless`), or they are
- * those of a crashed primary (`failedPrimary`). A copy that may have writes beyond the fork is later overwritten
- * without a backup only on such a proof. The operator's choice proves nothing.
+ * those of a crashed primary (`failedPrimary`), which may not have acknowledged them (`isSynchronous`). The operator's
+ * choice proves nothing.
  */
 async function proofOf(
   ctx: Instance,
@@ -298,14 +315,41 @@ async function proofOf(
   // A primary that ran at the end of a maintenance has not failed: the cluster has stopped it.
   const hasFailed = record.primary === ctx.node || !record.primaries?.includes(record.primary);
   if (!hasFailed) return {};
-  return { failedPrimary: record.primary, ...(own.history !== record.history && { failedHistory: record.history }) };
+  return {
+    failedPrimary: record.primary,
+    ...(own.history !== record.history && { failedHistory: record.history }),
+    ...(record.acks > 0 && { isSynchronous: true }),
+  };
+}
+
+/** Whether a peer runs as a primary, or has claimed that role and is being promoted. */
+function holdsPrimaryRole(record: ReplicationRecord | undefined, { node, isPromoted, notice }: Peer): boolean {
+  if (isPromoted) return true;
+  if (record?.primary !== node || record.isClosed) return false;
+  // Until its promotion is confirmed, a claimant has the notice of the election that it has won.
+  return notice?.role === "primary" || notice?.term === record.term - 1;
+}
+
+/** Resolves with the peers once no online one is a primary. This node may hear of a demotion after its own promotion. */
+async function peersWithoutPrimary(ctx: Instance, record: ReplicationRecord | undefined): Promise<readonly Peer[]> {
+  let peers: readonly Peer[] = [];
+  let primary: string | undefined;
+  await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: DEMOTION_TIMEOUT_MS }, async () => {
+    peers = await readPeers(ctx);
+    const holders = peers.filter((peer) => holdsPrimaryRole(record, peer));
+    const offline = holders.length === 0 ? [] : await offlineNodes(ctx);
+    primary = holders.find(({ node }) => !offline.includes(node))?.node;
+    return primary === undefined;
+  });
+  if (primary !== undefined) throw new AgentError("generic", `Not promoted: the primary still runs on ${primary}.`);
+  return peers;
 }
 
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
 export async function claimPrimary(ctx: Instance, own: Position, terms: PromotionTerms): Promise<ReplicationRecord> {
   await endContact(ctx);
   const claimed = await updateRecord(ctx.record, async (record) => {
-    const peers = await readPeers(ctx);
+    const peers = await peersWithoutPrimary(ctx, record);
     const { refusal } = await verdictOf(ctx, record, own, peers);
     if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
 
@@ -318,7 +362,6 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       ...peers.flatMap(({ notice }) => (notice?.position?.database === own.database ? notice.position.history : [])),
     ];
     const history = terms.nextHistory(used.sort().at(-1));
-    const manualHistory = record !== undefined && (await isAccepted(ctx, record)) ? history : record?.manualHistory;
 
     return {
       term: termOf(record) + 1,
@@ -334,7 +377,6 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       followers,
       joins: 0,
       ...terms.details,
-      ...(manualHistory === undefined ? {} : { manualHistory }),
       ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
     };
   });

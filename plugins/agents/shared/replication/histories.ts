@@ -64,7 +64,7 @@ export function endOf(record: ReplicationRecord, earlier: string): HistoryEnd | 
   return ancestryOf(record).find(({ history }) => history === earlier);
 }
 
-/** Whether an automatic failover has given up what this node wrote last in that history. */
-export function isFailedPrimary(record: ReplicationRecord, node: string, history: string): boolean {
-  return ancestryOf(record).some((end) => end.failedPrimary === node && (end.failedHistory ?? end.history) === history);
+/** The fork of the automatic failover that has replaced this node as the primary of that history. */
+export function failoverFrom(record: ReplicationRecord, node: string, history: string): HistoryEnd | undefined {
+  return ancestryOf(record).find((end) => end.failedPrimary === node && (end.failedHistory ?? end.history) === history);
 }

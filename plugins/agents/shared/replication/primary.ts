@@ -89,28 +89,17 @@ async function promotedNodes({ cluster }: Instance): Promise<readonly string[]> 
   return (await cluster.instances()).filter(({ role }) => role === "promoted").map(({ node }) => node);
 }
 
-/**
- * Builds the record that adopts this node's server as the primary, when the record does not name its history. Undefined
- * unless it is the only primary. A successor must also be the operator's choice, and have an unused history; otherwise
- * it must be promoted again, to get a new one.
- */
-async function adopted(
-  ctx: Instance,
+/** The record of a server that is the primary without an election. `parent`: where its history has left the record's. */
+export function adoptionRecord(
   record: ReplicationRecord | undefined,
+  primary: string,
   { database, history, offset }: Position,
-  parentIn: Supervision["parentIn"],
-): Promise<ReplicationRecord | undefined> {
-  if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
-  const isSuccessor = record !== undefined && record.primary !== ctx.node;
-  const isHistoryUsed = record !== undefined && recordedHistories(record).some((recorded) => recorded >= history);
-  if (isSuccessor && (chosenNode(record) !== ctx.node || isHistoryUsed)) return undefined;
-
-  const parent = record && parentIn?.(record);
+  parent: HistoryEnd | undefined,
+): ReplicationRecord {
   const forks = [...forksOf(record, database), ...(parent ? [{ history, parent }] : [])].slice(-MAX_FORKS);
-  const manualHistory = isSuccessor ? history : record?.manualHistory;
   return {
     term: termOf(record) + 1,
-    primary: ctx.node,
+    primary,
     database,
     history,
     forks,
@@ -120,7 +109,38 @@ async function adopted(
     acks: 0,
     followers: [],
     joins: 0,
-    ...(manualHistory === undefined ? {} : { manualHistory }),
+  };
+}
+
+/**
+ * Builds the record that adopts this node's server as the primary, when the record does not name its history. Undefined
+ * unless it is the only primary. A successor must also be the operator's choice, and have an unused history; otherwise
+ * it must be promoted again, to get a new one.
+ */
+async function adopted(
+  ctx: Instance,
+  record: ReplicationRecord | undefined,
+  position: Position,
+  parentIn: Supervision["parentIn"],
+): Promise<ReplicationRecord | undefined> {
+  if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
+  const isSuccessor = record !== undefined && record.primary !== ctx.node;
+  const isHistoryUsed = record !== undefined && recordedHistories(record).some((used) => used >= position.history);
+  if (isSuccessor && (chosenNode(record) !== ctx.node || isHistoryUsed)) return undefined;
+  return adoptionRecord(record, ctx.node, position, record && parentIn?.(record));
+}
+
+/** The warning while the primary of an asynchronous failover has not caught up. `caughtUp`: in this term, ever. */
+async function leftBehindWarning(
+  ctx: Instance,
+  record: ReplicationRecord | undefined,
+  caughtUp: readonly string[],
+): Promise<Pick<ResourceReport, "warning">> {
+  const { failedPrimary: node = ctx.node, isSynchronous } = record?.parent ?? {};
+  if (isSynchronous || node === ctx.node || caughtUp.includes(node)) return {};
+  if (!(await ctx.cluster.nodes()).some(({ name }) => name === node)) return {};
+  return {
+    warning: `The failover may have left acknowledged writes behind, in the data on ${node}. They are kept there when ${node} becomes a replica.`,
   };
 }
 
@@ -250,7 +270,8 @@ export async function supervise(
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
   const failover = record && failoverOf(record, peers, measurement, mayWait(false));
-  const report = { state: "promoted", detail, figures, ...problem, ...failover } as const;
+  const warning = await leftBehindWarning(ctx, record, [...agesMs.keys()]);
+  const report = { state: "promoted", detail, figures, ...problem, ...warning, ...failover } as const;
   return { record, report, hasReceiver: hasReceiver() };
 }
 

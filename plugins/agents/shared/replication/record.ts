@@ -27,10 +27,12 @@ const HistoryEnd = Type.Object({
   offset: Type.Number(),
   /** No write was taken after this point. */
   isLossless: Type.Optional(Type.Boolean()),
-  /** The primary whose last writes an automatic failover has given up. */
+  /** The primary that an automatic failover has replaced. It may have written after this point. */
   failedPrimary: Type.Optional(Type.String()),
   /** That primary's history, if its successor never saw it. */
   failedHistory: Type.Optional(Type.String()),
+  /** That primary's commits waited for a replica, so none that waited was acknowledged after this point. */
+  isSynchronous: Type.Optional(Type.Boolean()),
 });
 export type HistoryEnd = Static<typeof HistoryEnd>;
 
@@ -81,11 +83,6 @@ const ReplicationRecord = Type.Object({
   rival: Type.Optional(Type.String()),
   /** The nodes on which a primary ran when the maintenance ended. */
   primaries: Type.Optional(Nodes),
-  /**
-   * The last history whose data an operator has chosen. Only agents of 0.3.0 read it: they set the copies of older
-   * histories aside instead of overwriting them.
-   */
-  manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
   /** The value of the parameter `takeDataOf` that a promotion has used. That choice of a node counts only once. */

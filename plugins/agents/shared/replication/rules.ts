@@ -5,7 +5,7 @@
 // the offset up to which it has the last primary's writes. The "floor" is the least reach that the record demands.
 
 import { contains, isNamesake, isUnknownHistory } from "./histories.ts";
-import type { Position, ReplicationRecord } from "./record.ts";
+import { forksOf, type Position, type ReplicationRecord } from "./record.ts";
 
 /** The final positions of the instances while there is no primary, by node. */
 export type Positions = ReadonlyMap<string, Position>;
@@ -56,8 +56,8 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
 }
 
 /**
- * The node whose data the cluster adopts, because it ran the only primary at the end of a maintenance. The record's own
- * primary needs no adoption, unless there is a rival.
+ * The node whose data the cluster adopts, because it has run the only primary: at the end of a maintenance, or with all
+ * writes of the other copies (`isSoleSuccessor`). The record's own primary needs no adoption, unless there is a rival.
  */
 function adopteeOf({ primaries = [], primary, rival }: ReplicationRecord): string | undefined {
   const [only] = primaries;
@@ -76,6 +76,24 @@ export function rivalOf(record: ReplicationRecord, all: Positions): string | und
   const [unknownHistoryNode] =
     [...all].find(([node, position]) => !isClaimant(node) && isUnknownHistory(record, position)) ?? [];
   return adopteeOf(record) ?? record.rival ?? unknownHistoryNode;
+}
+
+/**
+ * Whether the rival on `node` has all writes of the other copies, so that its adoption loses none. Its history must
+ * continue the record's, whose end must be known. An offline replica has no more than that.
+ */
+export function isSoleSuccessor(record: ReplicationRecord, node: string, all: Positions): boolean {
+  const own = all.get(node);
+  if (own?.database !== record.database || chosenNode(record) !== undefined || record.rival !== node) return false;
+
+  const recorded = forksOf(record, own.database).filter(({ history }) => history === own.history);
+  const ancestors = own.ancestors ?? recorded.map(({ parent }) => parent);
+  const fork = ancestors.find(({ history }) => history === record.history);
+  const isEndKnown = record.isClosed || (record.primary !== node && all.has(record.primary));
+  if (fork === undefined || fork.offset < record.floor || !isEndKnown) return false;
+
+  const successor = { ...own, ancestors };
+  return [...all.values()].every((other) => other.database !== own.database || contains(successor, other));
 }
 
 function rivalRefusal(rival: string, node: string): Refusal {

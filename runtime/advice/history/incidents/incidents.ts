@@ -1,5 +1,5 @@
 // Builds what `systole incident` shows from the incidents of the availability record. The current status decides
-// nothing but whether the cluster is still reacting, and which resources form a group.
+// nothing but whether the cluster is still reacting, which resources form a group, and what a failover has left behind.
 
 import { given, groupBy } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -10,6 +10,7 @@ import type {
   ServiceRecord,
 } from "../../../model/records/availability/record.ts";
 import { needsFence } from "../../../model/status/nodes.ts";
+import { type InstanceWarning, instanceWarnings, warningText } from "../../../model/status/reports.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { isFenceHeld } from "../../checks/nodes.ts";
 import { SAME_FAULT_MS } from "../availability/replay.ts";
@@ -34,6 +35,7 @@ interface Present {
   /** The resources with an operation under way. */
   readonly busy: ReadonlySet<string>;
   readonly steps: StepFinder;
+  readonly warnings: readonly InstanceWarning[];
 }
 
 interface Affected {
@@ -50,6 +52,7 @@ export function incidentsOf(record: AvailabilityRecord, events: readonly History
     isFenceHeld: (node: string) => isFenceHeld(status, node),
     busy: new Set(status.resources.flatMap(busyIds)),
     steps: new StepFinder(events, status.fencingHistory, status.epochMs),
+    warnings: instanceWarnings(status.resources),
   };
   const all = record.services.flatMap((service) => service.outages.map((outage) => ({ service, outage })));
   const affected = groupBy(all, ({ outage }) => outage.incident);
@@ -130,7 +133,7 @@ function incidentOf(
     phases: phasesOf(steps),
     ...given({ longestStep: longestOf(steps) }),
     resources,
-    notes: notesOf(recorded, resources, unfenced, lacksQuorum),
+    notes: [...leftBehindNotes(resources, present), ...notesOf(recorded, resources, unfenced, lacksQuorum)],
   };
 }
 
@@ -184,6 +187,20 @@ function downtimeOf(
   if (periods.length === 0) return { kind: "none" };
   const range = { minMs: coveredMs(certain), maxMs: coveredMs(periods) };
   return { kind, durationMs: kind === "at-least" ? range.minMs : range.maxMs, range };
+}
+
+/**
+ * What the agent of a service whose primary has changed reports now, such as a kept copy. The former primary knows best.
+ * Until it is back, its successor reports for it.
+ */
+function leftBehindNotes(resources: readonly AffectedResource[], { warnings }: Present): string[] {
+  return resources.flatMap(({ id, role, fromNode, toNode }) => {
+    if (role !== "promoted" || fromNode === toNode) return [];
+    const on = (name: string | undefined) =>
+      warnings.find(({ resource, node }) => baseId(resource) === baseId(id) && node === name);
+    const warning = on(fromNode) ?? on(toNode);
+    return warning === undefined ? [] : [warningText(warning)];
+  });
 }
 
 function notesOf(
