@@ -6,84 +6,21 @@
 // It resolves with the primary's node.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
+import type { ClusterNode } from "../lab/cluster.ts";
 import { attempt } from "../lab/command.ts";
 import { untilDisksRest } from "../lab/idle-disks.ts";
-import { requires } from "../lab/requires.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
-import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
-
-const BINARIES = "/usr/lib/postgresql/15/bin";
-
-function asPostgres(...args: readonly string[]): void {
-  const { status, stdout, stderr } = spawnSync(
-    "setpriv",
-    ["--reuid=postgres", "--regid=postgres", "--init-groups", ...args],
-    {
-      encoding: "utf8",
-      cwd: "/",
-    },
-  );
-  assert.equal(status, 0, `${args.join(" ")}: ${stdout}${stderr}`);
-}
-
-/** Creates a node's directories and files in Debian's layout, with the configuration apart from the data. */
-function prepare(directory: string, { name }: ClusterNode): Readonly<Record<string, string>> {
-  const own = join(directory, name);
-  mkdirSync(own);
-  chmodSync(own, 0o777);
-  writeFileSync(
-    join(own, "hba.conf"),
-    "local all all trust\nhost all all 10.99.1.0/24 trust\nhost replication all 10.99.1.0/24 trust\n",
-  );
-  writeFileSync(
-    join(own, "postgresql.conf"),
-    `listen_addresses = '*'\nunix_socket_directories = '${own}'\nhba_file = '${own}/hba.conf'
-wal_log_hints = on\nshared_buffers = 16MB\nfsync = off\nwal_keep_size = 64MB\n`,
-  );
-  return { dataDirectory: join(own, "data"), configuration: join(own, "postgresql.conf"), socket: own };
-}
-
-const skip = requires("namespaces", { [BINARIES]: "postgresql" });
-const count = "SELECT count(*) FROM patients";
-
-/**
- * Starts three nodes; n1 is the primary, and all have 1,000 rows. `program` selects their build, whose path is returned
- * as `first`. `own` has each node's parameters.
- */
-async function replicating(t: TestContext, program: (cluster: Cluster) => string) {
-  const cluster = await Cluster.create(t, { networks: true });
-  const directory = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  chmodSync(directory, 0o755);
-  const own = Object.fromEntries(cluster.nodes.map((node) => [node.name, prepare(directory, node)]));
-  const [one, two, three] = cluster.nodes;
-  assert.ok(one && two && three);
-  asPostgres(`${BINARIES}/initdb`, "--no-sync", "-A", "trust", "-D", own["n1"]?.["dataDirectory"] ?? "");
-  const first = program(cluster);
-  for (const node of cluster.nodes) cluster.start(node, {}, first);
-  await cluster.together(one, two, three);
-  const addresses = cluster.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
-  await cluster.give(two, configuration(cluster, { resources: promotable("postgresql", { addresses }, own) }));
-
-  const sql = (node: ClusterNode, text: string) =>
-    clientOn(cluster, node, `${BINARIES}/psql`, "-XAtq", "-h", `10.99.1.${node.id}`, "-U", "postgres", "-c", text);
-  assert.equal((await promotedOn(cluster, two, 3)).name, "n1", "the only one with a database");
-  assert.equal(sql(one, "CREATE TABLE patients AS SELECT generate_series(1, 1000) AS id"), "");
-  for (const node of cluster.nodes) await pollUntil(`the rows on ${node.name}`, () => sql(node, count), "1000");
-
-  return { cluster, one, two, three, own, sql, first };
-}
+import { asPostgres, BINARIES, count, replicating, skip, untilSynchronous } from "./postgresql-cluster.ts";
+import { pollUntil, promotedOn } from "./replicated.ts";
 
 test("PostgreSQL fails over with its data, and the old primary is rewound", { skip }, async (t) => {
-  const { cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  const { cluster, one, two, three, own, sql } = await replicating(t);
   await untilDisksRest(cluster);
+  await untilSynchronous(cluster, two);
   await cluster.powerOff(one);
   const second = await promotedOn(cluster, two, 2, (on) => on !== "n1");
   assert.equal(sql(second, "INSERT INTO patients VALUES (1001)"), "");
@@ -91,7 +28,7 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   const other = second === two ? three : two;
   await pollUntil(`the rows on ${other.name}`, () => sql(other, count), "1001");
 
-  // A write on the old primary that was never replicated.
+  // A commit on the old primary that no standby has, like one that was still waiting.
   const { dataDirectory = "", configuration: file = "" } = own["n1"] ?? {};
   // The killed server may still be a zombie.
   rmSync(join(dataDirectory, "postmaster.pid"), { force: true });
@@ -169,7 +106,7 @@ test("PostgreSQL is upgraded from the previous release without a restart, and fa
 test("a writer loses nothing when node processes crash, and only a crash loop gets a node fenced", {
   skip,
 }, async (t) => {
-  const { cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  const { cluster, one, two, three, own, sql } = await replicating(t);
   const postmaster = () =>
     readFileSync(join(own["n1"]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
   const fenced = () => cluster.watch.events.filter(({ code }) => code === "fenced").map(({ node }) => node);

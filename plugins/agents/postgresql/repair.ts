@@ -2,7 +2,7 @@
 // old directory is kept. pg_rewind, which erases the diverged WAL, is used only for the former primary of an automatic
 // failover, and only if that WAL has no acknowledged write, or the operator gives it up.
 
-import { AgentError, type ResourceReport } from "systole/sdk";
+import { AgentError, pollUntil, type ResourceReport } from "systole/sdk";
 import { reinitCommand } from "../shared/replication/advice.ts";
 import { isAdmitted } from "../shared/replication/follower.ts";
 import { failoverFrom } from "../shared/replication/histories.ts";
@@ -16,13 +16,17 @@ import { readControl } from "./files.ts";
 import { RECOVERING } from "./jobs.ts";
 import { mayHaveAcknowledgedWrites } from "./own-writes.ts";
 import type { Ctx } from "./parameters.ts";
-import type { Reading } from "./reading.ts";
+import { type Reading, read, replayedPosition } from "./reading.ts";
 import { configuredValue } from "./server.ts";
 import { sql } from "./session.ts";
 import { findChildren } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
 import { recordAbandonedTimeline } from "./timelines.ts";
 import { advanceWal, type Diagnosis, diagnose } from "./upstream.ts";
+import { hasRecordFrom } from "./wal-dump.ts";
+
+/** An idle replay looks for WAL every second (`wal_retrieve_retry_interval`). */
+const REPLAY_POLLING = { interval: 1_000, timeoutMs: 5_000 };
 
 async function mayRewind(ctx: Ctx, failover: HistoryEnd, end: Position): Promise<boolean> {
   if (await mayDiscard(ctx)) return true;
@@ -39,12 +43,22 @@ async function mayStillGetWal(ctx: Ctx, diagnosis: Diagnosis): Promise<boolean> 
 }
 
 /**
+ * Whether the standby has complete records that its replay does not accept. A primary that was restored from a snapshot
+ * sends other WAL in the same timeline. That overwrites the standby's last WAL, so the two then compare as equal.
+ */
+async function rejectsWal(ctx: Ctx, reading: Reading): Promise<boolean> {
+  const isStuck = ({ replay, applied }: Reading) => replay === "idle" && applied === reading.applied;
+  if (reading.isPinned || !isStuck(reading) || !(await hasRecordFrom(ctx, replayedPosition(reading)))) return false;
+  return !(await pollUntil(ctx, REPLAY_POLLING, async () => !isStuck(await read(ctx))));
+}
+
+/**
  * Starts the repair that a standby needs, or returns why it does not stream. `reading`: undefined until it accepts
  * connections. upstream.ts explains the diagnoses.
  *
  * - Another database waits for the operator.
  * - Compatible data is not changed. The primary gets a slot for it, and is advanced if the standby must see a fork.
- * - Any other data is rewound or copied, but only from a primary whose promotion the cluster has confirmed.
+ * - Any other data, and data whose replay rejects the primary's WAL, is rewound or copied, but only from a primary whose promotion the cluster has confirmed.
  */
 export async function repair(
   ctx: Ctx,
@@ -63,7 +77,7 @@ export async function repair(
     if (isCompatible) await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
     if (isCompatible && isReady && replayed.history !== record?.history)
       await advanceWal(ctx, primary.node, reading.offset);
-    if (isCompatible)
+    if (isCompatible && !(isReady && (await rejectsWal(ctx, reading))))
       return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log, or copy the data again: ${reinitCommand(ctx)}`;
 
     if (!isAdmitted(record, primary))

@@ -193,6 +193,21 @@ test("a standby follows only if its last WAL is the primary's, whatever the time
   }
 });
 
+test("a standby that has the primary's records and does not replay them is kept, unless its replay goes on", async () => {
+  for (const [dump, isAdvancing, expected] of [
+    ["rmgr: Heap", false, "kept"],
+    ["rmgr: Heap", true, "follows"],
+    ["", false, "follows"],
+  ] as const) {
+    const standby = standbyOf({ inSync: [] }, { history: "00000001", forks: "" });
+    standby.answers.set("pg_waldump", () => {
+      if (isAdvancing) standby.changeReading({ applied: 600 });
+      return { stdout: dump };
+    });
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
+
 test("a standby compares its WAL again if its primary returns with restored data, and gets no slot there", async () => {
   const standby = standbyOf({ inSync: [] }, { history: "00000001", forks: "" });
   assert.equal(await outcomeOf(standby), "follows");
