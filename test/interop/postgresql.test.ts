@@ -32,8 +32,8 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   const { dataDirectory = "", configuration: file = "" } = own["n1"] ?? {};
   // The killed server may still be a zombie.
   rmSync(join(dataDirectory, "postmaster.pid"), { force: true });
-  const alone = [`${BINARIES}/postgres`, "--single", "-D", dataDirectory, "-c", `config_file=${file}`, "postgres"];
-  asPostgres("sh", "-c", `echo "INSERT INTO patients SELECT generate_series(5001, 9000)" | ${alone.join(" ")}`);
+  const alone = `${BINARIES}/postgres --single -D ${dataDirectory} -c config_file=${file} -c synchronous_commit=local postgres`;
+  asPostgres("sh", "-c", `echo "INSERT INTO patients SELECT generate_series(5001, 9000)" | ${alone}`);
   const inData = (script: string) => asPostgres("sh", "-ec", `cd ${dataDirectory}; ${script}`);
   inData(`mkdir tls; echo n1 > tls/key; chmod 400 tls/key; ln -s tls/key server.key
     ln -sf ../hba.conf pg_hba.conf; echo "work_mem = '11MB'" >> postgresql.auto.conf`);
