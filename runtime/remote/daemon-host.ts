@@ -6,7 +6,6 @@ import { sanitizeMessage } from "../kernel/cib/content.ts";
 import { Driver } from "../kernel/driver.ts";
 import type { Machine } from "../kernel/machine.ts";
 import { given } from "../kernel/objects.ts";
-import { withoutDetails } from "../model/records/preflight/survey.ts";
 import { withoutMarked } from "../model/secrets.ts";
 import { Link, type LinkHandlers } from "../node/remote/link.ts";
 import { trialRunner } from "../node/rpc/plugin-trial.ts";
@@ -15,7 +14,6 @@ import { announceAddresses } from "../os/neighbours.ts";
 import { realTimers } from "../os/timers.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
-import { briefFinding } from "../protocol/peer/readiness.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
@@ -68,19 +66,12 @@ export class DaemonHost {
     this.#deps = deps;
     this.#driver = new Driver({ machine, perform: (effect) => this.#perform(effect), onBug, timers: realTimers });
 
-    const preflight: PluginHost["preflight"] = (call) =>
-      plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id));
     this.#handlers = {
       addresses: awaitAddresses,
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
-      preflight: async (call) => briefFinding(await preflight(call)),
-      "detailed-preflight": preflight,
+      "detailed-preflight": (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
-      survey: async ({ files, ...call }) => {
-        const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
-        return survey === undefined ? {} : { survey: withoutDetails(survey) };
-      },
       "detailed-survey": async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
         return survey === undefined ? {} : { survey };

@@ -38,7 +38,7 @@ Each message is one line of JSON. The node sends \`hello\` first. It answers eac
 \`error\` with a [code](../errors.md). Ids start at 1. An error with id 0 concerns the connection, which the node then closes.
 
 \`\`\`text
-node:    {"push":"hello","api":1,"featureLevel":8,"version":"0.4.0+1a2b3c4","cluster":"shop","node":"n1",…}
+node:    {"push":"hello","api":1,"featureLevel":9,"version":"0.5.0+1a2b3c4","cluster":"shop","node":"n1",…}
 client:  {"id":1,"method":"why","params":{"resource":"web"},"featureLevel":8}
 node:    {"id":1,"result":{"placements":[…]}}
 client:  {"id":2,"method":"why","params":{"resource":"wbe"},"featureLevel":8}

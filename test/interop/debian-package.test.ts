@@ -168,8 +168,8 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
 
   const before = { node: show("MainPID"), program: program() };
   // dpkg takes the same steps for a reinstallation as for a newer version.
-  labelAsOldRelease(run, "current", "0.2.0");
-  assert.match(install(main), /install 0\.3\.0.*systole stop --keep-services && systemctl start systole/s);
+  labelAsOldRelease(run, "current", "0.3.0");
+  assert.match(install(main), /install 0\.4\.0.*systole stop --keep-services && systemctl start systole/s);
   assert.deepEqual({ node: show("MainPID"), program: program() }, before, "the node runs on with its files");
   await webShowsNode(run, "https://127.0.0.1:7900", token);
   run("rm", "/etc/systole/console.crt", "/etc/systole/console.key");
@@ -224,7 +224,7 @@ test("the RPM has the files of the Debian package, and is upgraded while a servi
   // Debian's own packages are not in this database, so no dependency could be met.
   const manage = (...args: string[]) => run("rpm", "--dbpath", "/var/lib/test-rpm", "--nodeps", ...args);
   const pid = () => run("systemctl", "show", "--value", "--property=MainPID", "systole");
-  assert.doesNotMatch(manage("--install", rpm), /0\.3\.0/);
+  assert.doesNotMatch(manage("--install", rpm), /0\.4\.0/);
   run("cmp", join(ROOT, "LICENSE"), "/usr/share/licenses/systole/LICENSE");
   assert.equal(manage("--verify", "systole"), "");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
@@ -237,7 +237,7 @@ test("the RPM has the files of the Debian package, and is upgraded while a servi
 
   // A reinstallation runs the scripts of an upgrade, also those of the package that goes.
   labelAsOldRelease(run, "release", "0.1.0");
-  assert.match(manage("--reinstall", rpm), /install 0\.3\.0.*systole stop --keep-services && systemctl start systole/s);
+  assert.match(manage("--reinstall", rpm), /install 0\.4\.0.*systole stop --keep-services && systemctl start systole/s);
   assert.deepEqual({ node: pid(), service: await processesOf(cluster, one, "sleep") }, before);
   run("test", "-x", run("readlink", `/proc/${pid()}/exe`));
 

@@ -1,16 +1,17 @@
-// Tests shutdown-lock through a rolling upgrade of real nodes, from 0.1.0 (7e4af94) over 0.2.0 (83d274e) to this build.
+// Tests shutdown-lock through a rolling upgrade of real nodes, from 0.1.0 (7e4af94) over each later release to this build.
 // A value that an earlier release has stored stays dormant, without effect, until it is set again. Then it keeps the
 // service from leaving a stopped node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
-import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
+import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 
 const ACTIVATE = ["property", "set", "shutdown-lock", "true"];
+const LATER = RELEASES.filter(({ version }) => version !== "0.1.0").map(({ name }) => name);
 
 test("shutdown-lock of an earlier release holds no service until it is set again", {
-  skip: releaseMissing("7e4af94", "83d274e", LATEST_RELEASE),
+  skip: releaseMissing("7e4af94", ...LATER),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const [first, second] = cluster.nodes;
@@ -30,7 +31,7 @@ test("shutdown-lock of an earlier release holds no service until it is set again
   await cluster.give(first, stored);
   await cluster.runs(first, "app");
 
-  for (const program of [releaseProgram("83d274e"), releaseProgram(LATEST_RELEASE), undefined]) {
+  for (const program of [...LATER.map(releaseProgram), undefined]) {
     await restart(second, first, program);
     await restart(first, second, program);
   }

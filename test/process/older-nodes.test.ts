@@ -1,6 +1,7 @@
-// Tests real nodes of 0.1.0 and 0.2.0: a node of this release waits beside them, and takes over what they have stored.
+// Tests real nodes of releases that are too old: a node of this release waits beside them, and takes over what they
+// have stored.
 //
-// The commit 7e4af94 is release 0.1.0, and 83d274e is 0.2.0.
+// The commit 7e4af94 is release 0.1.0, 83d274e is 0.2.0, and ed5e587 is 0.3.0.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -25,7 +26,7 @@ export default defineResourceAgent({
 });
 `;
 
-const skip = releaseMissing("7e4af94", "83d274e", LATEST_RELEASE);
+const skip = releaseMissing("7e4af94", "83d274e", "ed5e587", LATEST_RELEASE);
 
 async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<string> {
   const { code, err } = await cluster.systole(node, "stop", ...flags);
@@ -44,8 +45,8 @@ async function waits(cluster: Cluster, node: ClusterNode, datagrams: number): Pr
     const dropped = status?.transport.peers[0]?.dropped["node-too-old"] ?? 0;
     return dropped >= datagrams && status?.standing === undefined ? status : undefined;
   }, `${node.name} waits`);
-  assert.match(statusOfReport(report).problems.join(), /Node n1 .* through 0\.3\.0/);
-  assert.match(statusOfReport(report).quorum.reason, /0\.3\.0 runs on n1/);
+  assert.match(statusOfReport(report).problems.join(), /Node n1 .* through 0\.4\.0/);
+  assert.match(statusOfReport(report).quorum.reason, /0\.4\.0 runs on n1/);
 }
 
 test("a node that skips a release waits, keeps its services, and can go back", { skip }, async (t) => {
@@ -56,7 +57,7 @@ test("a node that skips a release waits, keeps its services, and can go back", {
   };
   const cluster = await Cluster.create(t, { nodes: 2, config });
   const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
-  await cluster.startAll(releaseProgram("83d274e"));
+  await cluster.startAll(releaseProgram("ed5e587"));
   const constraints = '<rsc_location id="home" rsc="app" node="n2" score="100"/>';
   await cluster.give(old, configuration(cluster, { constraints, options: { "dc-deadtime": "1s" } }));
   await cluster.runs(old, "app", (on) => on === "n2");
@@ -68,7 +69,7 @@ test("a node that skips a release waits, keeps its services, and can go back", {
   cluster.start(fresh);
   // On two links, 40 datagrams take longer than the detection timeout.
   await waits(cluster, fresh, 40);
-  assert.match((await cluster.systole(fresh, "status")).out, /through\s+0\.3\.0/);
+  assert.match((await cluster.systole(fresh, "status")).out, /through\s+0\.4\.0/);
   assert.match(cluster.log(fresh, 100), /"node-too-old"/);
   const { findings } = JSON.parse((await cluster.systole(fresh, "doctor", "--json")).out);
   assert.doesNotMatch(JSON.stringify(findings), /systemctl start/);
@@ -102,7 +103,7 @@ test("a node that has started first waits too, until the older one has gone or i
   await cluster.until("n2 proceeds", hasView);
   cluster.start(old);
   await cluster.together(old, fresh);
-  assert.doesNotMatch(cluster.status(fresh)?.problems.join() ?? assert.fail(), /0\.3\.0/);
+  assert.doesNotMatch(cluster.status(fresh)?.problems.join() ?? assert.fail(), /0\.4\.0/);
 });
 
 test("a plugin is refused until the node is upgraded, and then gets a permission that is new", { skip }, async (t) => {
@@ -155,7 +156,7 @@ test("adding a plugin warns that a node of 0.2.0 ignores or drops its traits", {
   const cluster = await Cluster.create(t, { nodes: 2 });
   const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
   cluster.start(old, {}, releaseProgram("83d274e"));
-  cluster.start(fresh, {}, releaseProgram(LATEST_RELEASE));
+  cluster.start(fresh, {}, releaseProgram("ed5e587"));
   await cluster.together(old, fresh);
 
   const add = async (node: ClusterNode, name: string) => {

@@ -150,9 +150,9 @@ test("after the commands of the check, the page's steps stop nothing, nor does g
   assert.deepEqual(harm, []);
 });
 
-test("the check refuses to skip a release", { skip: releaseMissing("83d274e") }, async (t) => {
+test("the check refuses to skip a release", { skip: releaseMissing("ed5e587") }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1 });
-  await cluster.startAll(releaseProgram("83d274e"));
+  await cluster.startAll(releaseProgram("ed5e587"));
 
   const { out } = await cluster.systole(cluster.node("n1"), "upgrade", "check", "--json");
   assert.equal(JSON.parse(out).error?.code, "node-too-old");

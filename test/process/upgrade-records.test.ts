@@ -73,7 +73,7 @@ test("a cluster of two releases", { skip: releaseMissing(LATEST_RELEASE) }, asyn
     }
   });
 
-  await t.test("both keep the same marks, with the members that only one knows", async () => {
+  await t.test("both keep the same marks", async () => {
     await cluster.sh(fresh, "systole resource stop mail; systole resource start mail");
     await cluster.sh(fresh, "systole standby n2 --yes --wait");
 

@@ -260,11 +260,10 @@ export class Computer implements NodeFacts {
     });
   }
 
-  /** A node of the last release neither keeps a log of its processes nor ends their programs. */
   #noteStart(): void {
     const { nowMs, dials } = this.#world;
     this.restart = undefined;
-    if (this.settings.isLastRelease || dials.lacksStartRecords) return;
+    if (dials.lacksStartRecords) return;
 
     this.#runLog = logAfterStart(this.#runLog, this.#incarnation, nowMs);
     this.restart = restartReportOf(this.#runLog, !this.agents.endPrograms(), this.clock.epochMs(nowMs));

@@ -32,7 +32,7 @@ export async function checkUpgrade(
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
 ): Promise<UpgradeReport> {
   const release = releaseVersion();
-  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/operate/upgrade-from-0.2.md.`;
+  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/operate/upgrade.md.`;
   refuseOlderNodes(await membersBelow(connection, MIN_MEMBER_LEVEL), `form a cluster with ${release}`, remedy);
 
   const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });

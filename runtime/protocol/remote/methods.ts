@@ -41,11 +41,6 @@ const write = { name: id, value: attributeValue };
 /** A list instead of an object, because users choose the names, and some are not valid as keys. */
 export const pairsSchema = Type.Array(closed({ name: Type.String(), value: Type.String() }));
 
-const SURVEY = {
-  params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
-  result: { survey: Type.Optional(surveySchema) },
-};
-
 const METHODS = {
   // Served by the owner.
   nodes: {
@@ -124,16 +119,15 @@ const METHODS = {
   /** Announces virtual IPs to the node's neighbours. */
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
-  /** Runs a preflight check. Kept for owners of 0.3.0, which reject the details of `detailed-preflight`. */
-  preflight: { params: preflightParams, result: preflightResponse },
+  /** Runs a preflight check. */
   "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   /** Looks for a copy of a service that runs although the cluster has not started it there. */
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
-  /**
-   * Lists a resource's data paths and files. Kept for owners of 0.3.0, which reject the details of `detailed-survey`.
-   */
-  survey: SURVEY,
-  "detailed-survey": SURVEY,
+  /** Lists a resource's data paths and files. */
+  "detailed-survey": {
+    params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
+    result: { survey: Type.Optional(surveySchema) },
+  },
   /** Tries a plugin version before the cluster switches to it. */
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;

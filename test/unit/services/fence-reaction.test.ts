@@ -7,8 +7,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { EXIT } from "../../../runtime/kernel/error-codes.ts";
-import { FEATURE_LEVEL, MIN_MEMBER_LEVEL } from "../../../runtime/kernel/release.ts";
-import { endsByItself } from "../../../runtime/services/controller/fencing/cut-off.ts";
 import { CONFIRMATION_WAIT_MS } from "../../../runtime/services/fence-reaction.ts";
 import { FORCED_STOP_MS } from "../../../runtime/services/forced-stops.ts";
 import { ALL, deletion, SETTLE_MS, StorageCluster } from "./storage-cluster.ts";
@@ -105,15 +103,6 @@ test("a node that is started again on the same boot leaves at once, and is neith
     assert.equal(cluster.whenDone({ action: "cut-off" }, sinceMs), undefined);
     assert.ok(cluster.isMarked);
   }
-});
-
-test("a member of the previous release does not read its mark, so it is still fenced again", () => {
-  const cluster = new StorageCluster();
-  cluster.cutOff();
-  const { cib, chain } = cluster.node(1).machine;
-  const member = { ...chain, id: 2, incarnation: 2 };
-  assert.equal(endsByItself(cib, { ...member, featureLevel: FEATURE_LEVEL }), true);
-  assert.equal(endsByItself(cib, { ...member, featureLevel: MIN_MEMBER_LEVEL }), false);
 });
 
 test("started again without reaching the others, it ends too", () => {

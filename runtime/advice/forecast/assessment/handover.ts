@@ -4,10 +4,9 @@
 // A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import type { NodeId, View } from "../../../kernel/membership/view.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import type { Fault } from "../../../model/status/readiness-schema.ts";
 
-type Member = Pick<View["members"][number], "id" | "incarnation" | "featureLevel">;
+type Member = Pick<View["members"][number], "id" | "incarnation">;
 
 export interface HandoverDeps {
   /** Undefined without a response. */
@@ -36,8 +35,7 @@ export class Handover {
       const known = before.get(id);
       return known?.incarnation === incarnation ? known : { incarnation, isAnswered: false };
     };
-    const able = peers.filter(({ featureLevel }) => featureLevel >= FEATURES.knownFaults);
-    this.#questions = new Map(able.map((member) => [member.id, questionOf(member)]));
+    this.#questions = new Map(peers.map((member) => [member.id, questionOf(member)]));
 
     const added = [...this.#questions].filter(([id, question]) => before.get(id) !== question);
     await Promise.all(added.map(([id, question]) => this.#ask(id, question)));

@@ -37,23 +37,17 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     // The parameters may hold passwords, so they are sent only to a node that may run the resource.
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
 
-    // A daemon of 0.3.0 refuses the first request.
     return await link
       .request("detailed-preflight", call, CHECK_TIMEOUT_MS)
-      .catch(() => link.request("preflight", call, CHECK_TIMEOUT_MS))
       .catch((error: unknown) => unknown(errorText(error)));
   };
 
-  // A daemon of 0.3.0 refuses the first request, and one of 0.2.0 both.
   const survey: PreflightDeps["plugins"]["survey"] = async (call, files) => {
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return undefined;
     const params = { ...call, ...(files && { files }) };
-    const ask = (method: "survey" | "detailed-survey") =>
-      link.request(method, params, CHECK_TIMEOUT_MS).catch(() => undefined);
-    return ((await ask("detailed-survey")) ?? (await ask("survey")))?.survey;
+    return (await link.request("detailed-survey", params, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
   };
 
-  // A daemon of 0.3.0 refuses the request.
   const findStray: PreflightDeps["plugins"]["findStray"] = async (call) => {
     if (!resourcesAllowedOn(host.cib, name).has(baseId(call.resource.id))) return { state: "absent" };
     return await link.request("stray", call, CHECK_TIMEOUT_MS).catch(() => ({ state: "unknown" }) as const);

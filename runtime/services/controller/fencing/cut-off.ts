@@ -9,7 +9,6 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { type BootMark, formatBootMark, statusBoot } from "../../../model/fencing/boots.ts";
@@ -41,7 +40,7 @@ export function isCutOffOnBoot(cib: Element, id: NodeId, incarnation: Incarnatio
 
 /** Whether a member will read its own mark and exit (fence-reaction.ts). It then needs no further fence. */
 export function endsByItself(cib: Element, member: ViewMember | undefined): boolean {
-  if (member === undefined || member.featureLevel < FEATURES.ownCutOff) return false;
+  if (member === undefined) return false;
   return isCutOffOnBoot(cib, member.id, member.incarnation, statusBoot(cib, `${member.id}`));
 }
 

@@ -9,16 +9,13 @@ import { playCrashes } from "./crashes.ts";
 
 const skip = releaseMissing(LATEST_RELEASE);
 
-/** Cases that pass with the current code, each with the check that fails if all nodes run the last release. */
-const FAULTS_OF_RELEASE = {
-  "trio/power/current/idle/actor/none/0": "service-disturbed",
-  "depleted/power/current/idle/actor/none/0": "fence-against-rules",
-  "depleted/power/current/failed-stop/all/none/3": "fence-against-rules",
-  "pair/power/current/move/all/undo/22": "active-twice",
-  "pair/storage/current/idle/actor/none/0": "fence-against-rules",
-};
-
-const OTHERS = [
+const CASES = [
+  "trio/power/current/idle/actor/none/0",
+  "trio/power/old-first/idle/actor/none/0",
+  "depleted/power/current/idle/actor/none/0",
+  "depleted/power/current/failed-stop/all/none/3",
+  "pair/power/current/move/all/undo/22",
+  "pair/storage/current/idle/actor/none/0",
   "trio/power/current/failed-stop/coordinator/loop/2",
   "trio/power/current/move/two/mute/12",
   "depleted/power/current/move/actor/programs/9",
@@ -30,13 +27,10 @@ const OTHERS = [
   "pair/sharedDisk/current/move/all/none/11",
 ];
 
-test("a sample of crashes keeps the rules, which the last release breaks", { skip }, async () => {
-  const current = [...Object.keys(FAULTS_OF_RELEASE), ...OTHERS].map((name) => [name, undefined]);
-  const old = Object.entries(FAULTS_OF_RELEASE).map(([name, check]) => [name.replace("current", "old"), check]);
-
-  const outcomes = await playCrashes([...current, ...old].map(([name = ""]) => parseCrash(name)));
+test("a sample of crashes keeps the rules, also beside nodes of the last release", { skip }, async () => {
+  const outcomes = await playCrashes(CASES.map(parseCrash));
   assert.deepEqual(
     outcomes.map(({ name, finding }) => [name.replace("@0", ""), finding?.check]),
-    [...current, ...old],
+    CASES.map((name) => [name, undefined]),
   );
 });

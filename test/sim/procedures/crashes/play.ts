@@ -62,7 +62,6 @@ export class CrashPlay {
   readonly #crash: Crash;
   readonly #world: World;
   readonly #random: Random;
-  readonly #rules: FenceRules;
   readonly #release: Release;
   /** Set when a service that ran has stopped. */
   #stopped: string | undefined;
@@ -74,8 +73,7 @@ export class CrashPlay {
     this.#crash = crash;
     this.#release = release;
     this.#world = new MixedWorld(this.#random, dialsOf(crash, this.#random.fork("dials")), new Trace(print), release);
-    this.#rules = new FenceRules(this.#world, crash);
-    this.#world.watchWith([this.#rules]);
+    this.#world.watchWith([new FenceRules(this.#world, crash)]);
   }
 
   /** Returns false if the case does not occur. @throws Violation */
@@ -92,9 +90,7 @@ export class CrashPlay {
     this.#wait(CALM_MS);
 
     const isUndisturbed = wasHealthy && ["power", "storage"].includes(this.#crash.fencing);
-    const isOfLastRelease = this.#crash.release.startsWith("old-");
-    if (isUndisturbed && !isOfLastRelease && this.#stopped !== undefined)
-      throw new Violation("service-disturbed", this.#stopped);
+    if (isUndisturbed && this.#stopped !== undefined) throw new Violation("service-disturbed", this.#stopped);
 
     if (!this.#wait(RECOVERY_MS, () => this.#idle().length === 0 || !this.#mustRecover()))
       throw new Violation("service-stays-down", `nothing runs ${this.#idle().join(", ")}`);
@@ -268,8 +264,7 @@ export class CrashPlay {
   /** A crash loop alone blocks nothing. */
   #isFaulty(node: Computer): boolean {
     const { hasHungMonitors, hasHungPrograms } = node.agents;
-    const isBlind = this.#rules.outdated.has(node) && node.boots === 1;
-    return hasHungMonitors || hasHungPrograms || isBlind || (node.programs.failing && node.active().length > 0);
+    return hasHungMonitors || hasHungPrograms || (node.programs.failing && node.active().length > 0);
   }
 
   /** The operator boots each machine that is off, cut off or faulty, as the manual says. */

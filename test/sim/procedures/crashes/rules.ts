@@ -1,5 +1,5 @@
 // Violations: a node that answers is fenced although probes could replace that, together with another one, or at the
-// cost of the quorum. Only a coordinator of the last release may do so, unless all nodes run that.
+// cost of the quorum.
 
 import type { Computer } from "../../computer.ts";
 import type { Checker, Observation } from "../../observations.ts";
@@ -11,8 +11,6 @@ export class FenceRules implements Checker {
   readonly sees = ["event", "fence-cause", "power", "access", "ended"] as const;
   /** Until their next boot: the nodes with a fault that only a fence cures. */
   readonly #excused = new Set<Computer>();
-  /** They have crashed on the last release. */
-  readonly outdated = new Set<Computer>();
   readonly #world: World;
   readonly #crash: Crash;
   /** Their fence has begun, so it is retried until it succeeds. */
@@ -53,7 +51,6 @@ export class FenceRules implements Checker {
     const restarts = (this.#restarts.get(node) ?? 0) + 1;
     this.#restarts.set(node, restarts);
     if (restarts >= 3) this.#excused.add(node);
-    if (node.settings.isLastRelease && this.#crash.release !== "old") this.outdated.add(node);
   }
 
   #begins(coordinator: Computer, target: Computer): string | undefined {
@@ -61,11 +58,10 @@ export class FenceRules implements Checker {
     const answers = ({ id, life }: Computer) =>
       view?.members.some((member) => member.id === id && member.incarnation === life?.incarnation) === true;
     const wasSentenced = this.#sentenced.has(target);
-    const isBound = !coordinator.settings.isLastRelease || this.#crash.release === "old";
-    if (answers(target) || !isBound) this.#sentenced.add(target);
-    if (!answers(target) || !quorate || !isBound) return undefined;
+    if (answers(target)) this.#sentenced.add(target);
+    if (!answers(target) || !quorate) return undefined;
 
-    if (!this.#excused.has(target) && !this.outdated.has(target) && !wasSentenced)
+    if (!this.#excused.has(target) && !wasSentenced)
       return `${target.name} answers, and has no fault that needs a fence`;
 
     const [other] =

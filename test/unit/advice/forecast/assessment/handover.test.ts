@@ -3,11 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Handover } from "../../../../../runtime/advice/forecast/assessment/handover.ts";
-import { FEATURE_LEVEL, MIN_MEMBER_LEVEL } from "../../../../../runtime/kernel/release.ts";
 import type { Fault } from "../../../../../runtime/model/status/readiness-schema.ts";
 
 const FAULT = { code: "fence-device", text: "", command: "" };
-const MEMBER = { id: 2, incarnation: 1, featureLevel: FEATURE_LEVEL };
+const MEMBER = { id: 2, incarnation: 1 };
 
 /** A handover whose questions get these responses in turn. Undefined is a member that does not answer. */
 function handoverWith(responses: (Fault[] | undefined)[]) {
@@ -23,12 +22,11 @@ function handoverWith(responses: (Fault[] | undefined)[]) {
   return { handover, asked, adopted };
 }
 
-test("a member is asked once each time that it joins, unless its release is too old", async () => {
+test("a member is asked once each time that it joins", async () => {
   const { handover, asked, adopted } = handoverWith([[FAULT], [], []]);
-  const older = { ...MEMBER, id: 3, featureLevel: MIN_MEMBER_LEVEL };
-  await Promise.all([handover.track([MEMBER, older]), handover.complete()]);
-  await handover.track([MEMBER, older]);
-  assert.deepEqual([asked, adopted, handover.isAwaited(older.id)], [[2], [FAULT], false]);
+  await Promise.all([handover.track([MEMBER]), handover.complete()]);
+  await handover.track([MEMBER]);
+  assert.deepEqual([asked, adopted, handover.isAwaited(MEMBER.id)], [[2], [FAULT], false]);
 
   const restarted = { ...MEMBER, incarnation: 2 };
   for (const peers of [[restarted], [], [restarted]]) await handover.track(peers);
