@@ -150,6 +150,28 @@ test("after the commands of the check, the page's steps stop nothing, nor does g
   assert.deepEqual(harm, []);
 });
 
+test("a changed default is a warning until all nodes are upgraded, and its way out works", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const n1 = cluster.node("n1");
+  const warnings = async () => (await check(cluster, n1)).findings.filter(({ code }) => code === "default-changed");
+  await cluster.startAll(releaseProgram(LATEST_RELEASE));
+  await cluster.give(n1, configuration(cluster, { resources: "" }));
+  await cluster.sh(
+    n1,
+    "systole resource create db postgresql --promotable --disabled --param dataDirectory=/nonexistent",
+  );
+
+  const [synchronous, ...others] = await warnings();
+  assert.deepEqual([synchronous?.severity, others.length], ["warning", 1]);
+  await cluster.sh(n1, /systole .*/.exec(synchronous?.text ?? "")?.[0] ?? assert.fail());
+  assert.deepEqual(await warnings(), others);
+
+  await cluster.systole(n1, "stop");
+  await cluster.ended(n1);
+  await cluster.startAll();
+  assert.deepEqual(await warnings(), []);
+});
+
 test("the check refuses to skip a release", { skip: releaseMissing("ed5e587") }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1 });
   await cluster.startAll(releaseProgram("ed5e587"));

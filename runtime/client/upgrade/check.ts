@@ -12,6 +12,7 @@ import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { changedDefaultProblems } from "./changed-defaults.ts";
 import { absenceProblems, unfinishedWork } from "./cluster.ts";
 import { planProblems, verifyProblems } from "./configuration.ts";
 import { restartProblems } from "./node.ts";
@@ -51,6 +52,7 @@ export async function checkUpgrade(
     ...unfinishedWork(report, status),
     ...planProblems(report.cib),
     ...(await verifyProblems(report.cib)),
+    ...(remaining.length > 0 ? changedDefaultProblems(report.cib) : []),
     ...(remaining.includes(report.node.name) ? await absenceProblems(connection, report) : []),
   ];
 

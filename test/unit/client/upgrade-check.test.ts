@@ -5,10 +5,13 @@ import { test } from "node:test";
 import { problemsIn } from "../../../runtime/advice/checks/all.ts";
 import { blocks } from "../../../runtime/advice/problem.ts";
 import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
+import { changedDefaultProblems } from "../../../runtime/client/upgrade/changed-defaults.ts";
 import { concernsUpgrade } from "../../../runtime/client/upgrade/check.ts";
 import { unfinishedWork } from "../../../runtime/client/upgrade/cluster.ts";
 import { planProblems, verifyProblems } from "../../../runtime/client/upgrade/configuration.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import { sharedRecordEdit } from "../../../runtime/model/records/shared-record.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
 import { pairs } from "../../lab/configuration.ts";
 import {
@@ -63,6 +66,36 @@ test("a missing grant leads to the whole repair", async () => {
   );
   assert.match(findings[0]?.message ?? "", /docs\/topics\/remote-grants\.md/);
 });
+
+const primitive = (agent: string, parameters: Record<string, string> = {}, provider = "systole") =>
+  `<primitive id="db" class="ocf" provider="${provider}" type="${agent}"><instance_attributes id="p">${pairs("p", parameters)}</instance_attributes></primitive>`;
+const promotable = (inner: string) =>
+  `<clone id="dbs"><meta_attributes id="m">${pairs("m", { promotable: "true" })}</meta_attributes>${inner}</clone>`;
+
+/** Each warning is recognised by a term that only its row has. */
+const CHANGED_DEFAULTS: [name: string, resources: string, terms: string[], record?: string][] = [
+  ["replicated PostgreSQL", promotable(primitive("postgresql")), ["synchronous=off", "copy"]],
+  ["PostgreSQL with synchronous", promotable(primitive("postgresql", { synchronous: "off" })), ["copy"]],
+  ["a single PostgreSQL", primitive("postgresql"), []],
+  ["replicated Redis", promotable(primitive("redis")), ["copy"]],
+  ["an OCF agent of the same name", promotable(primitive("redis", {}, "heartbeat")), []],
+  ["MariaDB with fixed defaults", primitive("mariadb"), ["sync_binlog"]],
+  ["MariaDB that has not run", primitive("mariadb", { siteDefaults: "true" }), ["sync_binlog", "dataDirectory"]],
+  ["MariaDB that has run", primitive("mariadb", { siteDefaults: "true" }), ["sync_binlog"], "recorded"],
+  ["MariaDB with a directory", primitive("mariadb", { siteDefaults: "true", dataDirectory: "/d" }), ["sync_binlog"]],
+];
+
+for (const [name, resources, terms, record] of CHANGED_DEFAULTS) {
+  test(`the changed defaults of ${name}`, () => {
+    const cib = cibWith(resources);
+    const found = changedDefaultProblems(record ? applyEdits(cib, [sharedRecordEdit(cib, "db", record)]).cib : cib);
+    assert.deepEqual(
+      found.map(({ code, subject, message }) => [code, subject, terms.find((term) => message.includes(term))]),
+      terms.map((term) => ["default-changed", "db", term]),
+    );
+    assert.ok(found.every(concernsUpgrade) && !found.some(blocks("upgrade")));
+  });
+}
 
 const OBSTACLES: [code: string, cause: (cluster: Cluster) => void][] = [
   ["node-stopping", (cluster) => setAttribute(cluster, 2, "maintenance", "true")],
