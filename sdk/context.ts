@@ -293,8 +293,8 @@ export interface Cluster {
 /**
  * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes,
  * and `undo`, `restore` and `apply` never roll it back. `cib recover` and a restore onto new machines remove it,
- * because it could then be outdated. Each change is written to every node's disk, so use the record for facts that
- * rarely change.
+ * because it could then be outdated, unless the agent has `siteDefaultsParameter` and the resource is not cloned. Each
+ * change is written to every node's disk, so use the record for facts that rarely change.
  */
 export interface SharedRecord {
   /** The last committed value that this node knows; undefined if it was never written. */

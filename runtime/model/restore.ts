@@ -28,6 +28,7 @@ import {
   safetyRecords,
   WEB_REVOCATION,
 } from "./records/safety-state.ts";
+import { isLastingRecord } from "./records/shared-record.ts";
 
 const VOTERS = "systole-voters";
 
@@ -101,11 +102,13 @@ function settledRoster({ pendingLinks: _pending, formerLinks: _former, ...roster
 }
 
 /**
- * The backup for a node that has no newer store. Of the backup's safety state, only the kinds marked `fromBackup` stay.
- * The node's `older` store, if any, adds its restrictions: token revocations, and records about nodes.
+ * The backup for a node that has no newer store. Of the backup's safety state, only the kinds marked `fromBackup` stay,
+ * and the shared records that do not age. The node's `older` store, if any, adds its restrictions: token revocations,
+ * and records about nodes.
  */
 function forNewCluster(backup: Element, older: Element | undefined): Element {
-  const { cib } = keepSafetyState(backup, withChildren(backup, []), ({ kind }) => kind.fromBackup === true);
+  const stays = (record: SafetyRecord) => record.kind.fromBackup === true || isLastingRecord(backup, record);
+  const { cib } = keepSafetyState(backup, withChildren(backup, []), stays);
   if (older === undefined) return cib;
   const isInBackup = ({ key }: SafetyRecord) => safetyRecords(cib).some((record) => record.key === key);
   const isRestriction = ({ node, kind }: SafetyRecord) =>

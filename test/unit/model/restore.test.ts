@@ -14,6 +14,7 @@ import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
 import { KEPT_STATE } from "../../../runtime/model/records/node-records.ts";
 import { rosterEdit, rosterOf } from "../../../runtime/model/records/roster.ts";
 import { safetyRecords } from "../../../runtime/model/records/safety-state.ts";
+import { sharedRecordRemovals } from "../../../runtime/model/records/shared-record.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
 
 const LOCK = "systole-plugin-resource-agent-mine";
@@ -112,6 +113,23 @@ test("a backup names no primary, and keeps neither tickets nor a key change", ()
   const attributes = { "master-db": "stale", "db-data-status": "stale", [KEPT_STATE]: "stale" };
   for (const present of [undefined, NEWER])
     assert.doesNotMatch(JSON.stringify(restoredSnapshot(store(2, "db", properties, attributes), present).cib), /stale/);
+});
+
+test("a restore and a recovery keep the shared record only of a single instance with site defaults", () => {
+  const primitive = (type: string) => `<primitive id="db" class="ocf" provider="systole" type="${type}"/>`;
+  for (const [resources, isKept] of [
+    [primitive("mariadb"), true],
+    [`<group id="all">${primitive("mariadb")}</group>`, true],
+    [`<clone id="all">${primitive("postgresql")}</clone>`, false],
+    [primitive("virtual-machine"), false],
+    ["", false],
+  ] as const) {
+    const cib = parseXml(`<cib admin_epoch="0" epoch="20" num_updates="0"><configuration><crm_config>
+      <cluster_property_set id="o"><nvpair id="r" name="systole-record-db" value="text"/></cluster_property_set>
+      </crm_config><nodes/><resources>${resources}</resources></configuration></cib>`);
+    const isRestored = "systole-record-db" in records(restoredSnapshot({ ...BACKUP, cib }, undefined));
+    assert.deepEqual([isRestored, sharedRecordRemovals(cib).length === 0], [isKept, isKept], resources);
+  }
 });
 
 test("a restore succeeds the eras of the backup and of the store that it replaces", () => {
