@@ -10,6 +10,7 @@ import {
   createRuntimeDirectories,
   describeExit,
   describeStray,
+  durabilityArguments,
   ping,
   serverArguments,
   strayServer,
@@ -44,7 +45,7 @@ async function startServer(ctx: Ctx): Promise<void> {
 
   await createRuntimeDirectories(ctx, settings);
   await ctx.state.set(LAYOUT, JSON.stringify(layout));
-  await ctx.daemon.start(program, serverArguments(ctx, configuration, layout));
+  await ctx.daemon.start(program, [...serverArguments(ctx, configuration, layout), ...durabilityArguments(settings)]);
 }
 
 export default defineResourceAgent({

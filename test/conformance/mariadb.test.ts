@@ -194,6 +194,57 @@ test("only the parameter changes the data directory, which is recorded as soon a
   await assert.rejects(spec.start(first()), /\/srv\/copy.*\/srv\/db/);
 });
 
+/** A `mariadbd` whose built-in data directory is /srv/db, and whose option file has these options. */
+function builtForSrv(options = ""): ScriptedRun {
+  return (args, ...rest) => {
+    if (!args.includes("--no-defaults")) return printing(options)(args, ...rest);
+    return { stdout: `datadir     ${args.includes("--basedir=/opt/db") ? "/opt/db/data" : "/srv/db"}/\n` };
+  };
+}
+
+test("without datadir, a new resource takes the server's directory, and an existing one keeps its own", async () => {
+  const dataOf = async (mariadbd: ScriptedRun, used?: string, params: object = {}) => {
+    const record = used === undefined ? {} : { value: JSON.stringify({ dataDirectory: used }) };
+    return (await spec.paths?.(nodeWith("", record, { mariadbd })(params)))?.data;
+  };
+
+  assert.deepEqual(await dataOf(builtForSrv()), ["/srv/db"]);
+  assert.deepEqual(await dataOf(builtForSrv("--basedir=/opt/db")), ["/opt/db/data"]);
+  assert.deepEqual(await dataOf(builtForSrv(), undefined, { siteDefaults: false }), ["/var/lib/mysql"]);
+  assert.deepEqual(await dataOf(builtForSrv(), "/var/lib/mysql"), ["/var/lib/mysql"]);
+  assert.deepEqual(await dataOf(printing("")), [], "a server that does not tell");
+});
+
+test("an existing resource starts on the fixed default, but not on a built-in directory that has changed", async () => {
+  const startedOn = async (used: string) => {
+    const record = { value: JSON.stringify({ dataDirectory: used }) };
+    const admin: ScriptedRun = () => (world.daemon() ? { stdout: "mysqld is alive\n" } : { code: 1 });
+    const world = worldWith({ mariadbd: builtForSrv(), "mariadb-admin": admin }, record);
+    world.files.set("/var/lib/mysql/mysql/db.frm", "");
+    await spec.start(world.context(OMITTED));
+    return world.daemon()?.args.find((argument) => argument.startsWith("--datadir"));
+  };
+
+  assert.equal(await startedOn("/var/lib/mysql"), "--datadir=/var/lib/mysql");
+  assert.equal(await startedOn("/srv/db"), "--datadir=/srv/db");
+  await assert.rejects(startedOn("/srv/copy"), /\/srv\/copy.*\/srv\/db/);
+});
+
+test("a binary log is synced at each commit, unless the option file decides that", async () => {
+  for (const [options, isSynced] of [
+    ["--log_bin=db-bin", true],
+    ["--log-bin", true],
+    ["--log_bin=db-bin --sync_binlog=0", false],
+    ["--log_bin=db-bin --loose-sync-binlog=100", false],
+    ["--log_bin=db-bin --skip-log-bin", false],
+  ] as const) {
+    const admin: ScriptedRun = () => (world.daemon() ? { stdout: "mysqld is alive\n" } : { code: 1 });
+    const world = worldWith({ mariadbd: printing(options), "mariadb-admin": admin });
+    await spec.start(world.context(PARAMETERS));
+    assert.equal(world.daemon()?.args.includes("--sync-binlog=1"), isSynced, options);
+  }
+});
+
 test("I/O errors degrade a server and then fail it, also below external tables; other errors are harmless", async (t) => {
   let nowMs = 0;
   t.mock.method(Date, "now", () => nowMs);

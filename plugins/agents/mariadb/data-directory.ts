@@ -1,12 +1,20 @@
 // Keeps a MariaDB resource on one data directory. With `siteDefaults`, each node's option file could name a different
 // one, so the directory in use is stored in the record that all nodes share (`ctx.record`).
 
-import { isAgentError, matchesSchema, type PreflightResult, parseJson, systemCalls, Type } from "systole/sdk";
+import {
+  isAgentError,
+  matchesSchema,
+  type PreflightResult,
+  parseJson,
+  type Static,
+  systemCalls,
+  Type,
+} from "systole/sdk";
 import { isSameFile } from "../shared/file-queries.ts";
 import type { Ctx } from "./manifest.ts";
-import type { Layout } from "./settings.ts";
 
 const DirectoryRecord = Type.Object({ dataDirectory: Type.String({ pattern: "^/" }) });
+type Location = Static<typeof DirectoryRecord>;
 
 /**
  * The recorded directory, unless the parameter `dataDirectory` overrides it. A record of another form was left by a
@@ -19,8 +27,13 @@ function requiredDirectory({ params }: Ctx, text: string | undefined): string | 
     : undefined;
 }
 
+/** The directory that the resource has used, and has to keep. */
+export async function usedDataDirectory(ctx: Ctx): Promise<string | undefined> {
+  return requiredDirectory(ctx, await ctx.record.get());
+}
+
 /** Records the directory of the running server. Without quorum this only warns, and the next monitor tries again. */
-export async function recordDataDirectory(ctx: Ctx, { dataDirectory }: Layout): Promise<void> {
+export async function recordDataDirectory(ctx: Ctx, { dataDirectory }: Location): Promise<void> {
   if (!ctx.params.siteDefaults) return;
 
   try {
@@ -33,15 +46,15 @@ export async function recordDataDirectory(ctx: Ctx, { dataDirectory }: Layout): 
 }
 
 /** The directory that the resource has used, if this node's option file names another. */
-export async function otherDataDirectory(ctx: Ctx, { dataDirectory }: Layout): Promise<string | undefined> {
+export async function otherDataDirectory(ctx: Ctx, { dataDirectory }: Location): Promise<string | undefined> {
   if (!ctx.params.siteDefaults || ctx.params.dataDirectory !== undefined) return undefined;
 
-  const used = requiredDirectory(ctx, await ctx.record.get());
+  const used = await usedDataDirectory(ctx);
   if (used === undefined || used === dataDirectory) return undefined;
   return (await isSameFile(systemCalls(ctx), used, dataDirectory)) ? undefined : used;
 }
 
-export async function checkDataDirectory(ctx: Ctx, layout: Layout): Promise<PreflightResult> {
+export async function checkDataDirectory(ctx: Ctx, layout: Location): Promise<PreflightResult> {
   const used = await otherDataDirectory(ctx, layout);
   if (used === undefined) return "ready";
 

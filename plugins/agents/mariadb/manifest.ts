@@ -29,15 +29,26 @@ export const parameters = Type.Object({
   program: Type.String({ description: "The server: its name in PATH or its absolute path", default: "mariadbd" }),
 });
 
-const SERVERS = ["{program}", RHEL_PROGRAM].map((program) => `${program} --defaults-file=/*`);
+export const SYNC_BINLOG = "--sync-binlog=1";
+/** Prints the built-in values. Without `--skip-grant-tables`, the server would open tables in its data directory. */
+export const SHOW_BUILT_IN = ["--skip-grant-tables", "--help", "--verbose"] as const;
+
+const PROGRAMS = ["{program}", RHEL_PROGRAM];
+const SERVERS = PROGRAMS.map((program) => `${program} --defaults-file=/*`);
+const STARTS = SERVERS.map((server) => `${server} --user={user} --datadir=/* --socket=/*`);
+const BARE_SERVERS = PROGRAMS.flatMap((program) => [
+  `${program} --no-defaults`,
+  `${program} --no-defaults --basedir=/*`,
+]);
 
 export const permissions = {
-  daemon: SERVERS.map((server) => `${server} --user={user} --datadir=/* --socket=/*`),
+  daemon: STARTS.flatMap((start) => [start, `${start} ${SYNC_BINLOG}`]),
   run: [
     "mariadb-admin --no-defaults --skip-ssl --protocol=socket --socket=/* --user={user} ping",
     "{program} --version",
     ...SERVERS.map((server) => `${server} --print-defaults`),
     ...SERVERS.map((server) => `${server} --user={user} --datadir=/nonexistent --help --verbose`),
+    ...BARE_SERVERS.map((server) => `${server} --user={user} ${SHOW_BUILT_IN.join(" ")}`),
     "pgrep -x -u {user} mariadbd|mysqld",
     "find /* -maxdepth 2 -type l -printf %p\\t%l\\n",
     "grep -rh --include=*.isl ^/ /*",

@@ -12,7 +12,7 @@ import {
 import { isSameFile, lastLines } from "../shared/file-queries.ts";
 import type { Health } from "../shared/http.ts";
 import { createRuntimeDirectory } from "../shared/runtime-directory.ts";
-import type { Ctx } from "./manifest.ts";
+import { type Ctx, SYNC_BINLOG } from "./manifest.ts";
 import { configuredLayout, type Layout, readSettings, type Settings } from "./settings.ts";
 
 /**
@@ -25,6 +25,14 @@ export function serverArguments(
   { dataDirectory, socket }: Pick<Layout, "dataDirectory" | "socket">,
 ): string[] {
   return [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${dataDirectory}`, `--socket=${socket}`];
+}
+
+/**
+ * By default the server does not sync its binary log. After a power loss, the log would lack acknowledged commits, and
+ * so would the replicas and backups that it feeds.
+ */
+export function durabilityArguments({ options }: Settings): string[] {
+  return options.has("log-bin") && !options.has("sync-binlog") ? [SYNC_BINLOG] : [];
 }
 
 /** The directory of a file, if that is below /run and so vanishes at each boot. */

@@ -4,7 +4,8 @@
 import { AgentError, isAgentError, matchesSchema, parseJson, type RunResult, type Static, Type } from "systole/sdk";
 import { firstExisting } from "../shared/locations.ts";
 import { parentOf, resolvePath } from "../shared/path-names.ts";
-import { type Ctx, FIXED_DEFAULTS, OPTION_FILES, RHEL_PROGRAM } from "./manifest.ts";
+import { usedDataDirectory } from "./data-directory.ts";
+import { type Ctx, FIXED_DEFAULTS, OPTION_FILES, RHEL_PROGRAM, SHOW_BUILT_IN } from "./manifest.ts";
 
 /** Stands in for the data directory, to which `--help` would write. */
 export const NO_DATA = "/nonexistent";
@@ -84,15 +85,42 @@ function directoriesOf(dataDirectory: string, options: Options): string[] {
   return [...new Set(["", ...named].map((path) => resolvePath(dataDirectory, path)))];
 }
 
-function layoutOf({ params }: Ctx, options: Options, builtInSocket: string = FIXED_DEFAULTS.socket): Layout {
+/** The values for what neither a parameter nor the option file sets. */
+interface Defaults {
+  readonly dataDirectory: string;
+  readonly socket: string;
+}
+
+/**
+ * The server's built-in data directory, which differs between packages. A resource that has used the fixed default
+ * keeps it: up to release 0.4.0, the agent did not ask the server.
+ */
+async function defaultDataDirectory(ctx: Ctx, { program }: Installation, options: Options): Promise<string> {
+  if ((await usedDataDirectory(ctx)) === FIXED_DEFAULTS.dataDirectory) return FIXED_DEFAULTS.dataDirectory;
+
+  // The option file is left out, so that the server opens none of its logs. Of its options, only `basedir` matters.
+  const basedir = options.has("basedir") ? [`--basedir=${resolvePath(options.get("basedir") ?? "")}`] : [];
+  const { stdout } = await ctx.run(
+    program,
+    ["--no-defaults", ...basedir, `--user=${ctx.params.user}`, ...SHOW_BUILT_IN],
+    {
+      allowFailure: true,
+    },
+  );
+  const directory = /^datadir +(\/.*)$/m.exec(stdout)?.[1];
+  if (directory !== undefined) return directory;
+  throw new AgentError("not-installed", `${program} does not name its data directory. Set datadir in the option file.`);
+}
+
+function layoutOf({ params }: Ctx, options: Options, defaults: Defaults = FIXED_DEFAULTS): Layout {
   const ofSite = (name: string) => (params.siteDefaults ? options.get(name) : undefined);
-  const written = params.dataDirectory ?? ofSite("datadir") ?? FIXED_DEFAULTS.dataDirectory;
+  const written = params.dataDirectory ?? ofSite("datadir") ?? defaults.dataDirectory;
   const dataDirectory = resolvePath(options.get("basedir") ?? "/usr", written);
 
   const hasLogName = ["log-bin", "log-bin-index", "log-basename", "pid-file"].some((name) => options.get(name));
   return {
     dataDirectory,
-    socket: resolvePath(dataDirectory, params.socket ?? ofSite("socket") ?? builtInSocket),
+    socket: resolvePath(dataDirectory, params.socket ?? ofSite("socket") ?? defaults.socket),
     directories: directoriesOf(dataDirectory, options),
     isLogNamedByHost: options.has("log-bin") && !hasLogName,
   };
@@ -103,9 +131,17 @@ export async function readSettings(ctx: Ctx): Promise<Settings> {
   const installation = await findInstallation(ctx);
   const options = await readOptions(ctx, installation);
 
-  const needsSocket = ctx.params.siteDefaults && ctx.params.socket === undefined && !options.has("socket");
+  const { siteDefaults, dataDirectory, socket } = ctx.params;
+  const needsDirectory = siteDefaults && dataDirectory === undefined && !options.has("datadir");
+  const needsSocket = siteDefaults && socket === undefined && !options.has("socket");
   const help = needsSocket ? (await showHelp(ctx, installation)).stdout : "";
-  return { ...installation, options, layout: layoutOf(ctx, options, /^socket +(\/.*)$/m.exec(help)?.[1]) };
+  const defaults = {
+    dataDirectory: needsDirectory
+      ? await defaultDataDirectory(ctx, installation, options)
+      : FIXED_DEFAULTS.dataDirectory,
+    socket: /^socket +(\/.*)$/m.exec(help)?.[1] ?? FIXED_DEFAULTS.socket,
+  };
+  return { ...installation, options, layout: layoutOf(ctx, options, defaults) };
 }
 
 /**
