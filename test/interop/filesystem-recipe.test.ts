@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
 import { followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
@@ -16,14 +17,17 @@ const skip = requires("namespaces", "overlays", {
   arping: "iputils-arping",
 });
 
+const PAGE = "docs/reference/agents/filesystem.md";
 const TWO_NODES = { quorum: { twoNode: true } };
 
 function defineTests(): void {
   test("the recipe of filesystem", async (t) => {
     const fixture = new FilesystemFixture();
+    const disk = fixture.disk("site");
+    fixture.sh(`${/`(mkfs\.ext4 [^`]*) DISK`/.exec(readPage(PAGE).text)?.[1] ?? assert.fail()} -F ${disk}`);
     // The link that udev would make, in a private layer over /dev.
     fixture.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
-      mkdir -p /dev/disk/by-label; ln -sf ${fixture.disk("site")} /dev/disk/by-label/site`);
+      mkdir -p /dev/disk/by-label; ln -sf ${disk} /dev/disk/by-label/site`);
     const cluster = await recipeCluster(t, 2, TWO_NODES).finally(() => t.after(() => fixture.close()));
     const served = async (text: string): Promise<void> =>
       assert.equal(
@@ -31,7 +35,7 @@ function defineTests(): void {
         text,
       );
 
-    await followHealthyRecipe(cluster, "docs/reference/agents/filesystem.md");
+    await followHealthyRecipe(cluster, PAGE);
     const first = cluster.node(await cluster.runs(cluster.node("n1"), "site"));
     await cluster.sh(first, "echo one > /srv/site/page");
     await served("one");
@@ -44,6 +48,11 @@ function defineTests(): void {
 
     await cluster.powerOff(second);
     await cluster.runs(first, "site", (on) => on !== second.name);
+    await served("two");
+
+    const since = cluster.watch.events.length;
+    fixture.sh(`echo damage > /sys/fs/ext4/$(basename ${disk})/trigger_fs_error`);
+    await cluster.event("the damaged disk is mounted again", since, { code: "start-done", resource: "site-disk" });
     await served("two");
 
     const clone =
