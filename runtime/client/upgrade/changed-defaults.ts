@@ -1,7 +1,6 @@
 // The defaults that this release has changed, and the resources that each affects. Every release replaces the table.
 //
-// This is the one place where the runtime names bundled agents. A row describes the step between two releases, and a
-// trait describes an agent, so no trait could say this.
+// The rows name bundled agents, because a trait describes an agent, and not the step between two releases.
 
 import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";

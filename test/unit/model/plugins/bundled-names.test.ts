@@ -16,6 +16,7 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^cli\/(commands\/([\w-]+\/command|project)|selection)\.ts$|\/stonith_admin\.ts$/, "examples in the help"],
   [/^authoring\/fork\/originals\.ts$/, "the tests of their forks"],
   [/^client\/cluster\/failover-choices\.ts$/, "advises cheap fence devices"],
+  [/^client\/upgrade\/changed-defaults\.ts$/, "warns of what this release changes in them"],
   [/^standalone\/fence-agent\/adapters\//, "export a device under the name of a foreign agent"],
   [/^(client\/drill\/endpoints|protocol\/peer\/service-check)\.ts$/, "protocols and server processes, under any agent"],
   [/^testing\/devices\//, "mocks of the hardware"],
