@@ -12,6 +12,7 @@ import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { changedDefaultProblems } from "./changed-defaults.ts";
 import { absenceProblems, unfinishedWork } from "./cluster.ts";
 import { planProblems, verifyProblems } from "./configuration.ts";
 import { restartProblems } from "./node.ts";
@@ -32,7 +33,7 @@ export async function checkUpgrade(
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
 ): Promise<UpgradeReport> {
   const release = releaseVersion();
-  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/operate/upgrade-from-0.2.md.`;
+  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/operate/upgrade.md.`;
   refuseOlderNodes(await membersBelow(connection, MIN_MEMBER_LEVEL), `form a cluster with ${release}`, remedy);
 
   const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
@@ -51,6 +52,7 @@ export async function checkUpgrade(
     ...unfinishedWork(report, status),
     ...planProblems(report.cib),
     ...(await verifyProblems(report.cib)),
+    ...(remaining.length > 0 ? changedDefaultProblems(report.cib) : []),
     ...(remaining.includes(report.node.name) ? await absenceProblems(connection, report) : []),
   ];
 
