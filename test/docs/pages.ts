@@ -18,6 +18,9 @@ export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
 export const GENERATED = "<!-- Generated. To update it: npm run golden -- --rewrite -->";
 
+/** The passwords in the manual's examples, such as my-password. The pattern also suits `grep -E`. */
+export const EXAMPLE_PASSWORD = /my-([a-z]+-)*pass(word|phrase)/;
+
 /** A fenced code block. */
 export interface Block {
   /** The line of the page on which its text begins (1-based). */

@@ -45,7 +45,7 @@ test("everyday changes of the configuration", { skip }, async (t) => {
   const unit = (property: string) => site.sh("n1", `systemctl show --value -p ${property} app`);
   const codesOf = async (command: string): Promise<string[]> =>
     ((await json(`${command} --plan`)).problems ?? []).map(({ code }: { code: string }) => code);
-  const follow = (page: string, step: string) => new Walkthrough(page, site.sh).follow(step);
+  const follow = (page: string, step: string) => new Walkthrough(site.cluster, page, site.sh).follow(step);
 
   await t.test("the file keeps the stickiness, and changes nothing the second time", async () => {
     assert.match(await site.sh("n1", "systole cib query"), /name="resource-stickiness" value="1"/);

@@ -44,12 +44,12 @@ export class DatabaseSite {
   }
 
   /** Follows the recipe, and starts the client. */
-  async install(scope: Scope): Promise<void> {
+  async install(scope: Scope, adapt = (script: string) => script): Promise<void> {
     const database = this.#database;
     if (database === POSTGRESQL)
       for (const node of this.cluster.nodes) await this.cluster.sh(node, powerScript(node.directory));
 
-    await this.follow([database.page, "recipe"]);
+    await this.follow([database.page, "recipe"], { adapt });
     await eventually(() => this.request(database.requests.prepare), "the first write");
 
     const command = [...this.cluster.enter("client"), ...database.client(VIRTUAL_IP, "application")];

@@ -78,7 +78,7 @@ test("a failed patch halts and alerts; resumed, it causes no lost write, inciden
   await buildCluster(site);
   const primary = await promotedOn(cluster, cluster.node("n1"), 3);
   const clients = await startClients(t, cluster);
-  const page = new Walkthrough("docs/operate/patch.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/operate/patch.md", site.sh);
   await page.follow("check");
 
   const alerts = await addPager(site);

@@ -51,7 +51,8 @@ test("nodes, addresses and networks change while PostgreSQL keeps running", { sk
   const site = await Site.create(t, 3);
   const writer = await buildSite(t, site);
 
-  const follow = (step: string, shell = site.sh) => new Walkthrough("docs/operate/members.md", shell).follow(step);
+  const follow = (step: string, shell = site.sh) =>
+    new Walkthrough(site.cluster, "docs/operate/members.md", shell).follow(step);
   const json = async (command: string) => JSON.parse((await site.attempt("n1", `systole ${command} --json`)).out);
   const status = async () => (await site.sh("n1", "systole status")).replace(/\s+/g, " ");
   const shows = (pattern: RegExp) =>

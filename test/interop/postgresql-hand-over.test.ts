@@ -41,7 +41,9 @@ test("an administrator takes PostgreSQL over", { skip }, async (t) => {
   await t.test("after the recipe of docs/operate/uninstall.md, the primary commits alone", async () => {
     for (const node of cluster.nodes) await cluster.attempt(node, `${SERVER} stop`);
     await cluster.sh(primary, `${SERVER} start`);
-    await new Walkthrough("docs/operate/uninstall.md", (_, script) => cluster.sh(primary, script)).follow("alone");
+    await new Walkthrough(cluster, "docs/operate/uninstall.md", (_, script) => cluster.sh(primary, script)).follow(
+      "alone",
+    );
 
     const sql = "CREATE TABLE alone (); SELECT count(*) FROM pg_replication_slots";
     assert.equal((await cluster.sh(primary, `timeout 30 runuser -u postgres -- psql -XAtq -c '${sql}'`)).trim(), "0");

@@ -59,7 +59,7 @@ async function readKeptSnapshot(site: DatabaseSite): Promise<void> {
   const name = await cluster.sh(third, `cd ${REDIS.disk}; ls dump.rdb.kept-*`);
 
   const adapt = (script: string) => script.replaceAll("dump.rdb.kept-TIME", name);
-  const output = await site.follow([PAGES.redis, "kept snapshot"], { adapt });
+  const output = await site.follow([PAGES.redis, "kept snapshot"], { node: third, adapt });
 
   assert.match(output, /^1$/m, "DBSIZE counts the client's key");
   await cluster.sh(third, `test ! -e ${REDIS.disk}/${name}`);

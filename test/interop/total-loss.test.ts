@@ -12,7 +12,7 @@ import { Walkthrough } from "../lab/walkthrough.ts";
 const skip = requires(...SITE, { memcached: "memcached" });
 
 async function buildSite(site: Site): Promise<void> {
-  const page = new Walkthrough("docs/start/two-node-site.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/start/two-node-site.md", site.sh);
   await page.follow("cluster");
   await page.follow("services");
 
@@ -24,7 +24,7 @@ async function buildSite(site: Site): Promise<void> {
 test("the off-site backup brings back the key, a secret, a plugin, the website and the data", { skip }, async (t) => {
   const site = await Site.create(t, 2);
   await buildSite(site);
-  const page = new Walkthrough("docs/operate/total-loss.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/operate/total-loss.md", site.sh);
   const clients = await startClients(t, site.cluster);
   const keyDigest = () => site.sh("n2", "sha256sum /etc/systole/cluster.key");
 

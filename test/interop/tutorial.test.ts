@@ -89,7 +89,9 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
   const machines = await recipeMachines(t);
   const bmcLog = await startBmcs(t, machines);
   await startWatchdogs(machines);
-  const page = new Walkthrough("docs/start/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
+  const page = new Walkthrough(machines, "docs/start/tutorial.md", (machine, script) =>
+    runOn(machines, machine, adapt(script)),
+  );
 
   const responses = await page.follow("tutorial");
   const onN2 = runner(machines, "n2");

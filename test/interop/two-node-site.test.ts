@@ -14,7 +14,7 @@ const skip = requires(...SITE);
 test("a two-node site loses no write in its drills, a power cut and the return", { skip }, async (t) => {
   const site = await Site.create(t, 2);
   const { cluster } = site;
-  const page = new Walkthrough("docs/start/two-node-site.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/start/two-node-site.md", site.sh);
   const primary = async () => (await promotedOn(cluster, cluster.node("n2"), 2)).name;
 
   await page.follow("cluster");

@@ -35,7 +35,7 @@ async function begin(t: TestContext, nodes: readonly string[]) {
 
   const destroy = async (node: string, flags = "") =>
     JSON.parse((await site.attempt(node, `systole cluster destroy --yes --json ${flags}`)).out);
-  return { site, token, destroy, page: new Walkthrough("docs/operate/uninstall.md", site.sh) };
+  return { site, token, destroy, page: new Walkthrough(site.cluster, "docs/operate/uninstall.md", site.sh) };
 }
 
 test("a removed node can join again, and a stopped cluster leaves nothing behind", { skip }, async (t) => {

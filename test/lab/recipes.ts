@@ -21,6 +21,7 @@ import {
 } from "./cluster.ts";
 import { POWER_MARKER } from "./machine.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
+import { judged } from "./safety/judge.ts";
 
 /** Overlay machines without a running node. */
 export async function recipeMachines(
@@ -78,7 +79,7 @@ export interface Procedure {
   readonly adapt?: (script: string, node: ClusterNode) => string;
 }
 
-/** Every command must succeed. Resolves with their output. */
+/** Every command must succeed, and expose nothing. Resolves with their output. */
 export async function followProcedure(cluster: Cluster, procedure: Procedure): Promise<string> {
   const { page, name, node = cluster.node("n1"), adapt = (script) => script } = procedure;
   const nodesAt = (place: string): readonly ClusterNode[] => {
@@ -92,9 +93,11 @@ export async function followProcedure(cluster: Cluster, procedure: Procedure): P
   });
   assert.ok(steps.length > 0, `${page} has no ${name}`);
 
-  const outputs: string[] = [];
-  for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
-  return outputs.join("\n");
+  return await judged(cluster, page, async () => {
+    const outputs: string[] = [];
+    for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
+    return outputs.join("\n");
+  });
 }
 
 /** Follows the recipe of a page, such as docs/reference/agents/nginx.md. */

@@ -8,6 +8,8 @@ import assert from "node:assert/strict";
 import { type Block, readPage } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { eventually } from "../eventually.ts";
+import type { Cluster } from "./cluster.ts";
+import { judged } from "./safety/judge.ts";
 
 /** Flags of `cluster init` for a busy test machine that may refuse real-time priority. */
 export const PATIENT = "--detection-timeout 5s --set persistTimeoutMs=20000 --set warnWithoutPriority=false";
@@ -21,11 +23,15 @@ interface Instruction extends Block {
 }
 
 export class Walkthrough {
+  readonly #cluster: Cluster;
+  readonly #page: string;
   readonly #shell: Shell;
   #remaining: readonly Instruction[];
   #token = "";
 
-  constructor(page: string, shell: Shell) {
+  constructor(cluster: Cluster, page: string, shell: Shell) {
+    this.#cluster = cluster;
+    this.#page = page;
     this.#shell = shell;
     this.#remaining = readPage(page).blocks.flatMap((block) => {
       const [, step, machines] = /^([a-z ]+), on (.+)$/.exec(block.note?.value ?? "") ?? [];
@@ -33,12 +39,22 @@ export class Walkthrough {
     });
   }
 
-  /** Runs the blocks of a step. Resolves with the outputs on the machine "client". */
+  /** Runs the blocks of a step, which must expose nothing. Resolves with the outputs on the machine "client". */
   async follow(name: string, shell = this.#shell): Promise<string[]> {
     const instructions = this.#remaining.filter(({ step }) => step === name);
     assert.ok(instructions.length > 0, `no step "${name}" is left`);
     this.#remaining = this.#remaining.filter(({ step }) => step !== name);
 
+    return await judged(this.#cluster, this.#page, () => this.#runAll(shell, instructions));
+  }
+
+  /** Fails if the page has a step that the test has not followed, other than the steps that another test follows. */
+  assertFinished(...followedElsewhere: readonly string[]): void {
+    const remainingSteps = this.#remaining.map(({ step }) => step);
+    assert.deepEqual(remainingSteps, followedElsewhere);
+  }
+
+  async #runAll(shell: Shell, instructions: readonly Instruction[]): Promise<string[]> {
     const responses: string[] = [];
     for (const { language, text, machines } of instructions) {
       const runs = machines.map(async (machine) => {
@@ -48,12 +64,6 @@ export class Walkthrough {
       await Promise.all(runs);
     }
     return responses;
-  }
-
-  /** Fails if the page has a step that the test has not followed, other than the steps that another test follows. */
-  assertFinished(...followedElsewhere: readonly string[]): void {
-    const remainingSteps = this.#remaining.map(({ step }) => step);
-    assert.deepEqual(remainingSteps, followedElsewhere);
   }
 
   async #run(shell: Shell, machine: string, script: string): Promise<string> {
