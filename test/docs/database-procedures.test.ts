@@ -12,8 +12,7 @@ const blocks = Object.values(PAGES).flatMap((page) =>
   readPage(page)
     .blocks.filter(({ language }) => COMMANDS.includes(language))
     .map((block) => {
-      // A block of SQL names no node, because it is for the primary.
-      const name = block.language === "sql" ? block.note?.value : procedureOf(block)?.name;
+      const name = procedureOf(block)?.name;
       return { place: `${page}:${block.line}`, procedure: `${page}: ${name}` };
     }),
 );

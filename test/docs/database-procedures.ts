@@ -17,7 +17,6 @@ export type ProcedureName = readonly [page: string, name: string];
 export const PROCEDURES = {
   "postgresql-procedures": [
     [PAGES.postgresql, "recipe"],
-    [PAGES.postgresql, "replication role"],
     [PAGES.switchover, "switchover"],
     [PAGES.replication, "new copy"],
     [PAGES.replication, "manual promotion"],

@@ -13,7 +13,7 @@ import { readPage } from "../docs/pages.ts";
 import { openingScript, overlayScript, shareDirectory } from "../lab/mounts.ts";
 import { recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
-import { PGDATA, POSTGRESQL, POSTGRESQL_BIN, requestScript, VIRTUAL_IP } from "../soak/databases/database.ts";
+import { PGDATA, POSTGRESQL, POSTGRESQL_BIN, VIRTUAL_IP } from "../soak/databases/database.ts";
 import { POSTGRESQL_TOOLS } from "../soak/databases/tools.ts";
 import { DatabaseSite, sql } from "./database-site.ts";
 
@@ -51,7 +51,10 @@ async function changePassword(site: DatabaseSite): Promise<void> {
 
   await follow(site, "password change");
 
-  const withOldPassword = await site.cluster.attempt("client", requestScript(POSTGRESQL, VIRTUAL_IP, "SELECT 1;"));
+  const withOldPassword = await site.cluster.attempt(
+    site.cluster.node("n2"),
+    `PGPASSWORD=my-password ${POSTGRESQL_BIN}/psql -h ${VIRTUAL_IP} -U replicator postgres`,
+  );
   assert.match(withOldPassword.err, /password authentication failed/);
   assert.deepEqual(await pids(), before);
   await site.assertNothingLost();

@@ -55,6 +55,8 @@ async function install(t: TestContext, { database }: Subject, adapt?: (script: s
   for (const node of site.cluster.nodes) await addDisk(site.cluster, node, database.disk);
   await site.onEveryNode(`echo 'user application on >${PASSWORD} ~* &* +@all' >> ${REDIS.configuration}`);
   await site.install(t, adapt);
+  // The files that the recipe has written, such as .pgpass, are not seconds old at a real site.
+  await site.onEveryNode(`sync -f ${database.disk}`);
   return site;
 }
 

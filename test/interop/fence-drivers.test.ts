@@ -69,20 +69,18 @@ async function serveMocks(t: TestContext, tls: NonNullable<ServeOptions["tls"]>)
 }
 
 function writeFiles(directory: string, ca: string): void {
-  const files = {
-    "proxmox-token": PROXMOX_TOKEN.password,
-    "proxmox-ca.pem": ca,
-    "vcenter-password": VCENTER_USER.password,
-    "vcenter-ca.pem": ca,
-    "plug-password": PLUG_PASSWORD,
-  };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text, { mode: 0o600 });
+  for (const name of ["proxmox-ca.pem", "vcenter-ca.pem"]) writeFileSync(join(directory, name), ca, { mode: 0o600 });
 }
 
 function adapted(script: string, directory: string): string {
   const endpoints = `metadataEndpoint=http://127.0.0.1:${METADATA_PORT} --param endpoint=http://127.0.0.1:${EC2_PORT}`;
   assert.equal(script.includes(" ec2 "), script.includes("metadataEndpoint="));
-  return script.replaceAll("/etc/systole", directory).replace(/metadataEndpoint=\S+/, endpoints);
+  return script
+    .replace("my-token", () => PROXMOX_TOKEN.password)
+    .replace("my-vcenter-password", () => VCENTER_USER.password)
+    .replace("my-plug-password", () => PLUG_PASSWORD)
+    .replaceAll("/etc/systole", directory)
+    .replace(/metadataEndpoint=\S+/, endpoints);
 }
 
 /** Freezes n3. The device must switch its outlet off and on, and no other. */

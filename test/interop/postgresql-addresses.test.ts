@@ -7,6 +7,7 @@ import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { Client } from "../lab/client.ts";
 import { runSync } from "../lab/command.ts";
+import { admitTestClients } from "../lab/postgresql-access.ts";
 import { requires } from "../lab/requires.ts";
 import { Session } from "../lab/session.ts";
 import { SITE, Site } from "../lab/site.ts";
@@ -33,8 +34,9 @@ async function buildSite(t: TestContext, site: Site): Promise<Client> {
 
   const recipe = readPage(POSTGRESQL.page).blocks.filter((block) => procedureOf(block)?.name === "recipe");
   const [onEveryNode = "", onOneNode = ""] = recipe.map(({ text }) => text);
-  for (const node of NODES) await site.sh(node, onEveryNode);
+  for (const node of NODES) await site.sh(node, onEveryNode.replace("for address in", "$& 192.0.2.21"));
   await site.sh("n1", onOneNode.replace(" n3=192.0.2.3", ""));
+  await admitTestClients(site.cluster, site.cluster.node("n1"));
   await eventually(() => request(site, POSTGRESQL.requests.prepare).then(() => true), "the first write");
 
   const command = [...site.cluster.enter("client"), ...POSTGRESQL.client(VIRTUAL_IP, "application")];

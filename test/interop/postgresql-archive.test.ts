@@ -9,7 +9,6 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
@@ -26,19 +25,15 @@ const AS_POSTGRES = "runuser -u postgres -- /usr/lib/postgresql/15/bin";
 const CUT =
   "nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in tcp dport 5432 drop'";
 
-/** The recipe with the manual's replication role, and with an archive command that refuses to overwrite. */
+/** The recipe with an archive command that refuses to overwrite. */
 function adaptRecipe(script: string, archive: string): string {
-  const role = readPage(PAGE).blocks.find(({ note }) => note?.value === "replication role")?.text;
-  const roles = `${role}
-    CREATE ROLE clerk LOGIN PASSWORD 'my-password'; GRANT ALL ON SCHEMA public TO clerk;
+  const roles = `CREATE ROLE clerk LOGIN PASSWORD 'my-password'; GRANT ALL ON SCHEMA public TO clerk;
     ALTER ROLE postgres SET synchronous_commit = local; ALTER ROLE postgres SET role = clerk;`;
   const settings = `default_transaction_isolation = serializable\narchive_mode = on
     archive_command = 'test ! -e ${archive}/down && test ! -e ${archive}/%f && cp %p ${archive}/%f'`;
   return script
     .replace("wal_log_hints", `${settings}\n$&`)
-    .replace(":postgres:my-password", ":replicator:my-password")
-    .replace(/^pg_ctlcluster .* stop$/m, `${AS_POSTGRES}/psql -v ON_ERROR_STOP=1 <<'END'\n${roles}\nEND\n$&`)
-    .replace("--param synchronous=on", "$& --param replicationUser=replicator");
+    .replace(/^pg_ctlcluster .* stop$/m, `${AS_POSTGRES}/psql -v ON_ERROR_STOP=1 <<'END'\n${roles}\nEND\n$&`);
 }
 
 /** Restores the base backup in /srv/backup with the archive, and prints the rows. */

@@ -7,13 +7,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PAGES } from "../docs/database-procedures.ts";
-import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
-import { PASSWORD, PGDATA, POSTGRESQL } from "../soak/databases/database.ts";
+import { PGDATA, POSTGRESQL } from "../soak/databases/database.ts";
 import { POSTGRESQL_TOOLS } from "../soak/databases/tools.ts";
-import { DatabaseSite, sql } from "./database-site.ts";
+import { DatabaseSite } from "./database-site.ts";
 
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
@@ -21,21 +20,13 @@ const skip = requires("namespaces", "overlays", {
   arping: "iputils-arping",
 });
 
-/** The other procedures then run with this role, which shows that its rights suffice for a rewind and a copy. */
-async function useReplicationRole(site: DatabaseSite): Promise<void> {
-  const { cluster } = site;
-  const block = readPage(PAGES.postgresql).blocks.find(({ note }) => note?.value === "replication role");
-  assert.ok(block);
-  const primary = await site.whole();
+/** So the other procedures show that the rights of this role suffice for a rewind and a copy. */
+async function checkLogins(site: DatabaseSite): Promise<void> {
+  await site.whole();
 
-  // The recipe's line in pg_hba.conf admits every role.
-  await sql(cluster, primary, block.text);
-  await site.onEveryNode(`echo '*:*:*:replicator:${PASSWORD}' >> ~postgres/.pgpass`);
-  await cluster.sh(primary, "systole resource update db --param replicationUser=replicator --yes --wait");
-  site.markFollowed([PAGES.postgresql, "replication role"]);
+  const logins = await site.request("SELECT usename, ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid);");
 
-  await site.assertNothingLost();
-  assert.equal(await site.request("SELECT usename FROM pg_stat_replication;"), "replicator\nreplicator");
+  assert.equal(logins, "replicator|t\nreplicator|t");
 }
 
 async function switchOver(site: DatabaseSite): Promise<void> {
@@ -119,7 +110,7 @@ test("the procedures of a replicated PostgreSQL", { skip }, async (t) => {
   const site = new DatabaseSite(await recipeCluster(t), POSTGRESQL);
   await site.install(t);
 
-  await t.test("the replicas log in with the replication role", () => useReplicationRole(site));
+  await t.test("the replicas log in with the replication role and TLS", () => checkLogins(site));
   await t.test("a switchover loses no commit", () => switchOver(site));
   await t.test("a new copy loses no commit", () => copyAgain(site));
   await t.test("a manual promotion is adopted, and loses no commit", () => promoteByHand(site));

@@ -55,10 +55,9 @@ test("a read-only address and a nightly backup follow the replicas", { skip }, a
   assert.equal((await promotedOn(cluster, two, 3)).name, "n1");
 
   await cluster.sh(one, `systole resource update db-backup --param arguments=$(date -d '15 seconds' +%T) --yes --wait`);
-  await eventually(
-    async () => /patients/.test(await cluster.sh(two, `${BIN}/pg_restore -l /var/backups/db/*.dump`)),
-    "a dump",
-  );
+  const dump = await eventually(() => cluster.sh(two, "cat /var/backups/db/*.sql"), "a dump");
+  for (const object of ["TABLE public.patients", "DATABASE shop", "ROLE shop"])
+    assert.ok(dump.includes(`CREATE ${object}`), object);
   for (const node of [one, three]) assert.equal(await cluster.sh(node, "ls /var/backups/db"), "");
 
   await cluster.sh(

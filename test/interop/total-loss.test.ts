@@ -18,7 +18,7 @@ async function buildSite(site: Site): Promise<void> {
 
   const cache = readPage("docs/start/tutorial.md").blocks.find(({ text }) => text.includes("systole plugin add"));
   assert.ok(cache);
-  await site.sh("n1", cache.text.replace("192.0.2.10 --group web", "127.0.0.1 --clone"));
+  await site.sh("n1", cache.text.replace("--group web", "--clone"));
 }
 
 test("the off-site backup brings back the key, a secret, a plugin, the website and the data", { skip }, async (t) => {

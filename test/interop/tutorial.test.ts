@@ -101,7 +101,10 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
   responses.push(...(await page.follow("failure")));
   page.assertFinished();
 
-  assert.match(responses.join(", "), /^Served by n2, Served by n[13], VERSION \S+\s*$/);
+  assert.match(responses.join(", "), /^Served by n2, Served by n[13]\s*$/);
+  const active = responses.at(-1)?.match(/n\d/)?.[0] ?? "";
+  const askCache = "printf 'version\\r\\nquit\\r\\n' | curl -s --max-time 9 telnet://127.0.0.1:11211";
+  assert.match(await runOn(machines, active, askCache), /^VERSION /);
   assert.deepEqual(
     ["n1", "n2", "n3"].filter((node) => POWER_OFF.test(bmcLog(node))),
     ["n2"],

@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import type { Checkup } from "../../runtime/client/diagnostics/doctor.ts";
+import { PAGES } from "../docs/database-procedures.ts";
 import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { Scope } from "../scope.ts";
@@ -21,6 +22,7 @@ import {
 } from "./cluster.ts";
 import { POWER_MARKER } from "./machine.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
+import { admitTestClients } from "./postgresql-access.ts";
 import { judged } from "./safety/judge.ts";
 
 /** Overlay machines without a running node. */
@@ -93,11 +95,14 @@ export async function followProcedure(cluster: Cluster, procedure: Procedure): P
   });
   assert.ok(steps.length > 0, `${page} has no ${name}`);
 
-  return await judged(cluster, page, async () => {
+  const output = await judged(cluster, page, async () => {
     const outputs: string[] = [];
     for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
     return outputs.join("\n");
   });
+
+  if (page === PAGES.postgresql && name === "recipe") await admitTestClients(cluster, node);
+  return output;
 }
 
 /** Follows the recipe of a page, such as docs/reference/agents/nginx.md. */

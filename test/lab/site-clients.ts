@@ -7,7 +7,7 @@ import { type Acknowledgement, Client } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { attempt, type Command } from "./command.ts";
 
-const LOGIN = "host=192.0.2.10 user=postgres password=my-password connect_timeout=2";
+const LOGIN = "host=192.0.2.10 user=shop password=my-shop-password connect_timeout=2";
 /** Without them, a client would wait forever for the reply of a machine that has lost power. */
 const TIMEOUTS = "tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1";
 const PSQL = ["/usr/lib/postgresql/15/bin/psql", "-XAtq", `${LOGIN} ${TIMEOUTS}`, "-c"];

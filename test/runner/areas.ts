@@ -90,8 +90,8 @@ export const AREAS = {
   node: { paths: /node\/|os\/|real-time\/|refusals|hung-share|launcher|log-level/, gate: ["real-time/busy-failover"] },
   packages: { paths: /packag|build-version|uninstall/, gate: ["interop/tools-package", "interop/node-package"] },
   manual: {
-    paths: /docs|readme|tutorial|demo|two-node-site|interop\/(total-loss|patch\.)/,
-    gate: ["interop/tutorial"],
+    paths: /docs|readme|tutorial|first-service|demo|two-node-site|interop\/(total-loss|patch\.)/,
+    gate: ["interop/tutorial", "interop/first-service"],
   },
   simulator: { paths: /sim\/|chaos|property\/|golden\//, gate: [] },
   harness: { paths: /lab\/|runner\/|bench|soak|verdict|eventually/, gate: [] },

@@ -1,7 +1,6 @@
 // The settings and loads of real PostgreSQL installations.
 
 import { dirname } from "node:path";
-import { readPage } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
 import { openingScript, overlayScript, shareDirectory } from "../../lab/mounts.ts";
 import { ARCHIVING } from "./archive.ts";
@@ -29,13 +28,11 @@ const GERMAN: Setting = {
   script: `${overlayScript("/usr/lib/locale")}\nlocaledef -i de_DE -f UTF-8 de_DE.UTF-8`,
 };
 
-const REPLICATION_ROLE: Setting = {
-  name: "replication-role",
-  // With no more rights than the manual gives it.
-  requests: readPage(POSTGRESQL.page).blocks.find(({ note }) => note?.value === "replication role")?.text ?? "",
-  script: `echo '*:*:*:replicator:${PASSWORD}' >> ~postgres/.pgpass
-sed -i '1i host all,replication postgres 192.0.2.0/30 reject' ${HBA}`,
-  parameters: { replicationUser: "replicator" },
+/** The agent's default, in place of the recipe's replication role. */
+const SUPERUSER: Setting = {
+  name: "superuser-replication",
+  script: `echo '*:*:*:postgres:${PASSWORD}' >> ~postgres/.pgpass`,
+  parameters: { replicationUser: "postgres" },
 };
 
 /** The servers refuse each other without TLS. They share one self-signed certificate. */
@@ -125,7 +122,7 @@ export const POSTGRESQL_TOPICS: Readonly<Record<string, Topic>> = {
     },
   ],
   connections: [undefined, { name: "fewer-connections", configuration: ["max_connections = 40"] }],
-  replication: [undefined, REPLICATION_ROLE],
+  replication: [undefined, SUPERUSER],
   encryption: [undefined, TLS],
   slots: [
     undefined,

@@ -12,6 +12,7 @@ import { readPage } from "../../docs/pages.ts";
 import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../../lab/cluster.ts";
+import { admitTestClients } from "../../lab/postgresql-access.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import { LATEST_RELEASE, releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
@@ -132,7 +133,9 @@ function remoteScript(remotes: readonly ClusterNode[]): string {
 async function followRecipeOn(cluster: Cluster, remotes: readonly ClusterNode[]): Promise<void> {
   const { blocks } = readPage(POSTGRESQL.page);
   const script = (place: string) => blocks.find(({ note }) => note?.value === `recipe, on ${place}`)?.text ?? "false";
-  for (const node of allNodes(cluster)) await cluster.sh(node, script("every node"));
+  const admitted = remotes.map(({ id }) => `192.0.2.${id}`).join(" ");
+  const onEveryNode = script("every node").replace("for address in", `$& ${admitted}`);
+  for (const node of allNodes(cluster)) await cluster.sh(node, onEveryNode);
 
   const addresses = remotes.map(({ id, name }) => `${name}=192.0.2.${id}`).join(" ");
   const [seed = "", ...commands] = script("one node")
@@ -141,6 +144,7 @@ async function followRecipeOn(cluster: Cluster, remotes: readonly ClusterNode[])
     .split(/^(?=systole )/m);
   for (const node of remotes.slice(0, 1)) await cluster.sh(node, seed);
   await cluster.sh(cluster.node("n1"), commands.join(""));
+  for (const node of remotes.slice(0, 1)) await admitTestClients(cluster, node, allNodes(cluster));
 }
 
 /** With remote nodes: each runs its resident and could take the database over, all else runs, and the cluster is idle. */

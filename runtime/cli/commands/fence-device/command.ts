@@ -14,7 +14,7 @@ export const deviceCommand = commandGroup("fence-device", "manage fence devices 
     .argument("[device]", "its id; without it, all are shown")
     .runs(() => import("../resource/show.ts"), "showResources", "devices"),
   planVerb("create", "add a fence device", [
-    'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
+    "systole fence-device create bmc1 ipmi --param addresses=192.0.2.101 --param username=fencing --param password=secret:cluster:bmc-password --param pcmk_host_map=n1:192.0.2.101",
   ])
     .harmless()
     .argument("<device>", "an id of your choice")
