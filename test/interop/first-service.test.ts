@@ -14,28 +14,28 @@ const skip = requires("namespaces", "overlays", { "/usr/bin/python3": "python3",
 /** One mistake of each kind. The closed file and the secret are none. */
 const MISTAKES = `mkdir /srv/empty
 systole resource create files process --param program=/usr/bin/python3 --param "arguments=-m http.server 8001" \\
-  --param readyUrl=http://127.0.0.1:8001/ --meta requires=quorum --on n1
+  --param readyUrl=http://127.0.0.1:8001/ --on n1
 systole resource create empty process --param program=/usr/bin/python3 --param "arguments=-m http.server 8002" \\
-  --param readyUrl=http://127.0.0.1:8002/ --meta requires=quorum --on n1 --param directory=/srv/empty
-systole resource create idle process --param program=/usr/bin/tail --param "arguments=-F my-other-password" \\
-  --meta requires=quorum --on n1
+  --param readyUrl=http://127.0.0.1:8002/ --on n1 --param directory=/srv/empty
+systole resource create idle process --param program=/usr/bin/tail --param "arguments=-F my-other-password" --on n1
 echo my-password > /srv/open; install -m 600 /srv/open /srv/closed
 echo my-secret-password | systole secret set kept`;
 
 test("a first service on a new cluster", { skip }, async (t) => {
-  const cluster = await recipeMachines(t, 2);
+  const cluster = await recipeMachines(t);
   const first = cluster.node("n1");
   await cluster.startAll();
   await cluster.give(first, configuration(cluster, { fencing: "", resources: "" }));
 
-  await t.test("it answers on its node, not as root, and fencing stays on", async () => {
+  await cluster.sh(first, "systole defaults set resource-stickiness 1");
+
+  await t.test("it answers on its node, and not as root", async () => {
     await followProcedure(cluster, { page: "docs/start/setup.md", name: "first service" });
 
     const active = cluster.node(await cluster.runs(first, "hello"));
     await eventually(() => cluster.sh(active, "curl -fsS http://127.0.0.1:8080/"), "the page");
     assert.deepEqual(await exposures(cluster), []);
     assert.equal(await cluster.sh(active, "ps -o user= -p $(pgrep --ns $$ --nslist net -f 'http[.]server')"), "nobody");
-    assert.doesNotMatch(await cluster.sh(first, "systole cib query"), /stonith-enabled" value="false/);
   });
 
   await t.test("the judge notices each kind of exposure", async () => {
@@ -48,5 +48,20 @@ test("a first service on a new cluster", { skip }, async (t) => {
       "port 8002/tcp admits a client without a login",
       "the stored configuration has my-other-password",
     ]);
+  });
+
+  await t.test("it fails over, while any other service waits for a confirmed fence", async () => {
+    await cluster.sh(first, "systole resource create guarded dummy");
+    for (const id of ["hello", "guarded"])
+      await cluster.sh(first, `systole resource move ${id} n3; systole resource clear ${id}`);
+    const since = cluster.watch.events.length;
+
+    await cluster.powerOff(cluster.node("n3"));
+
+    await cluster.event("hello starts", since, { code: "start-done", resource: "hello" });
+    await cluster.event("the fence fails", since, { code: "fence-failed" });
+    assert.ok(
+      !cluster.watch.events.slice(since).some(({ code, resource }) => code === "start" && resource === "guarded"),
+    );
   });
 });

@@ -2,8 +2,8 @@
 // commands, so that a page is not blamed for what the test has set up. Any new exposure fails the test.
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { EXAMPLE_PASSWORD } from "../../docs/pages.ts";
+import { join, resolve } from "node:path";
+import { EXAMPLE_PASSWORD, ROOT } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
 import type { Cluster, ClusterNode } from "../cluster.ts";
 import { SystemdMachine } from "../machines/systemd.ts";
@@ -45,7 +45,7 @@ export async function exposures(cluster: Cluster, publicPorts: readonly string[]
   return [...new Set((await Promise.all(found)).flat())].sort();
 }
 
-/** Only files that have changed since the cluster was created are searched. */
+/** Only files that have changed since the cluster was created are searched, and not the checkout with its test results. */
 function passwordsOn(cluster: Cluster, node: ClusterNode): Promise<string[]> {
   const stores = `/var/lib/systole ${join(node.directory, "state")}`;
   return linesOf(
@@ -53,7 +53,7 @@ function passwordsOn(cluster: Cluster, node: ClusterNode): Promise<string[]> {
     node,
     `set +e +o pipefail; exec 2>/dev/null
     since=$(stat -c %y ${cluster.directory}/cluster.key)
-    ${AS_NOBODY} find ${DIRECTORIES} -type f -newerct "$since" -readable \\
+    ${AS_NOBODY} find ${DIRECTORIES} -path '${resolve(ROOT)}' -prune -o -type f -newerct "$since" -readable \\
       -exec grep -lE '${PASSWORD}|${PASSWORD_HASH}' {} + | sed 's/^/every user can read a password in /'
     pgrep --ns $$ --nslist net -af '${PASSWORD}' | sed -E 's/^[0-9]+/a password is in the arguments of/'
     grep -rahoE --exclude-dir=secrets '${PASSWORD}' ${stores} | sed 's/^/the stored configuration has /'`,
