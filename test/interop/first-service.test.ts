@@ -25,7 +25,9 @@ test("a first service on a new cluster", { skip }, async (t) => {
   const cluster = await recipeMachines(t);
   const first = cluster.node("n1");
   await cluster.startAll();
-  await cluster.give(first, configuration(cluster, { fencing: "", resources: "" }));
+  // The placeholder uses up the whole timeout of a fence.
+  const options = { "stonith-timeout": "3s" };
+  await cluster.give(first, configuration(cluster, { options, fencing: "", resources: "" }));
 
   await cluster.sh(first, "systole defaults set resource-stickiness 1");
 
