@@ -148,6 +148,7 @@ inNamespaces("fencing through the drivers", { hosts: HOSTS, skip: requires({ ope
         "grep",
         "-rlF",
         "--devices=skip",
+        "--exclude-dir=secrets",
         ...patterns,
         ...cluster.nodes.map((node) => node.directory),
       ]);
