@@ -12,19 +12,19 @@ import { Walkthrough } from "../lab/walkthrough.ts";
 const skip = requires(...SITE, { memcached: "memcached" });
 
 async function buildSite(site: Site): Promise<void> {
-  const page = new Walkthrough("docs/start/two-node-site.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/start/two-node-site.md", site.sh);
   await page.follow("cluster");
   await page.follow("services");
 
   const cache = readPage("docs/start/tutorial.md").blocks.find(({ text }) => text.includes("systole plugin add"));
   assert.ok(cache);
-  await site.sh("n1", cache.text.replace("192.0.2.10 --group web", "127.0.0.1 --clone"));
+  await site.sh("n1", cache.text.replace("--group web", "--clone"));
 }
 
 test("the off-site backup brings back the key, a secret, a plugin, the website and the data", { skip }, async (t) => {
   const site = await Site.create(t, 2);
   await buildSite(site);
-  const page = new Walkthrough("docs/operate/total-loss.md", site.sh);
+  const page = new Walkthrough(site.cluster, "docs/operate/total-loss.md", site.sh);
   const clients = await startClients(t, site.cluster);
   const keyDigest = () => site.sh("n2", "sha256sum /etc/systole/cluster.key");
 

@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import type { Checkup } from "../../runtime/client/diagnostics/doctor.ts";
+import { PAGES } from "../docs/database-procedures.ts";
 import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { Scope } from "../scope.ts";
@@ -21,6 +22,8 @@ import {
 } from "./cluster.ts";
 import { POWER_MARKER } from "./machine.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
+import { admitTestClients } from "./postgresql-access.ts";
+import { judged } from "./safety/judge.ts";
 
 /** Overlay machines without a running node. */
 export async function recipeMachines(
@@ -78,7 +81,7 @@ export interface Procedure {
   readonly adapt?: (script: string, node: ClusterNode) => string;
 }
 
-/** Every command must succeed. Resolves with their output. */
+/** Every command must succeed, and expose nothing. Resolves with their output. */
 export async function followProcedure(cluster: Cluster, procedure: Procedure): Promise<string> {
   const { page, name, node = cluster.node("n1"), adapt = (script) => script } = procedure;
   const nodesAt = (place: string): readonly ClusterNode[] => {
@@ -92,9 +95,14 @@ export async function followProcedure(cluster: Cluster, procedure: Procedure): P
   });
   assert.ok(steps.length > 0, `${page} has no ${name}`);
 
-  const outputs: string[] = [];
-  for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
-  return outputs.join("\n");
+  const output = await judged(cluster, page, async () => {
+    const outputs: string[] = [];
+    for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
+    return outputs.join("\n");
+  });
+
+  if (page === PAGES.postgresql && name === "recipe") await admitTestClients(cluster, node);
+  return output;
 }
 
 /** Follows the recipe of a page, such as docs/reference/agents/nginx.md. */
