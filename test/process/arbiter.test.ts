@@ -2,7 +2,8 @@
 // active node then dies, the other keeps waiting, because it lacks the latest changes, and reports why.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,35 +18,47 @@ const NODES_LINK = 0;
 const THIRD_PLACE = 3;
 const ARBITER_PORT = 7800;
 
-/** Runs `systole arbiter` in the third site's namespace until the test ends. */
+/** Runs `systole arbiter` in the third site's namespace until the test ends. Returns its certificate's fingerprint. */
 async function startArbiter(
   t: Parameters<typeof Cluster.create>[0],
   cluster: Cluster,
   directory: string,
-): Promise<void> {
+): Promise<string> {
+  const [cert, key] = [join(cluster.directory, "arbiter.pem"), join(cluster.directory, "arbiter.key")];
+  const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=arbiter";
+  execFileSync("openssl", [...request.split(" "), "-keyout", key, "-out", cert], { stdio: "ignore" });
+
   const [program = "", ...words] = [...(cluster.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
   const listen = `${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}`;
-  const child: ChildProcess = spawn(program, [...words, "arbiter", "--listen", listen, "--dir", directory], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  const child: ChildProcess = spawn(
+    program,
+    [...words, "arbiter", "--listen", listen, "--dir", directory, "--cert", cert, "--key", key],
+    {
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  );
   t.after(() => child.kill("SIGKILL"));
   assert.ok(child.stdout);
   await once(child.stdout, "data");
+  return new X509Certificate(readFileSync(cert)).fingerprint256;
 }
 
 /** Starts two nodes that use the arbiter. */
 async function begin(t: Parameters<typeof Cluster.create>[0]) {
   const cluster = await Cluster.create(t, { nodes: 3, networks: true, losesNodes: true });
   const directory = join(cluster.directory, "arbiter");
-  await startArbiter(t, cluster, directory);
+  const pinSha256 = await startArbiter(t, cluster, directory);
   const token = readFileSync(join(directory, "token"), "utf8").trim();
-  const url = `http://${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}/registers/lab`;
+  const url = `https://${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}/registers/lab`;
   const pair = cluster.nodes.slice(0, 2);
   const nodes = pair.map(({ id, name }) => {
     return { id, name, links: [{ address: `${LINKS[NODES_LINK]}${id}`, port: cluster.port }] };
   });
   for (const node of pair) {
-    cluster.configure(node, { nodes, quorum: { arbiter: { plugin: "http-register", parameters: { url, token } } } });
+    cluster.configure(node, {
+      nodes,
+      quorum: { arbiter: { plugin: "http-register", parameters: { url, token, pinSha256 } } },
+    });
     cluster.start(node);
   }
   const [one, two] = pair;
@@ -57,7 +70,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]) {
 const quorumOf = (cluster: Cluster, node: ClusterNode) => cluster.status(node)?.quorum;
 
 test("one partition continues with the arbiter's vote, and the other never does without its changes", {
-  skip: requires("namespaces"),
+  skip: requires("namespaces", { openssl: "openssl" }),
 }, async (t) => {
   const { cluster, one, two, directory } = await begin(t);
   const { networks } = cluster;

@@ -26,10 +26,7 @@ export function parseListenAddress(text: string): { readonly address: string; re
 export function readTlsFiles({ cert, key }: ListenFlags, name: string): TlsIdentity | undefined {
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
-    throw new SystoleError(
-      "request-invalid",
-      "--cert and --key need each other: give both, or neither for plain HTTP.",
-    );
+    throw new SystoleError("request-invalid", "--cert and --key need each other: give both.");
   try {
     const read = (file: string) => readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();
     return { cert: read(cert), key: read(key) };

@@ -71,6 +71,10 @@ export class RegisterStore {
     });
   }
 
+  async count(): Promise<number> {
+    return (await this.#files.list(this.#directory)).filter((each) => each.endsWith(SUFFIX)).length;
+  }
+
   async #load(name: string): Promise<Register | undefined> {
     if (this.#cache.has(name)) return this.#cache.get(name);
     const path = join(this.#directory, `${name}${SUFFIX}`);
@@ -81,8 +85,7 @@ export class RegisterStore {
   }
 
   async #refuseTooMany(): Promise<void> {
-    const names = await this.#files.list(this.#directory);
-    if (names.filter((each) => each.endsWith(SUFFIX)).length < MAX_REGISTERS) return;
+    if ((await this.count()) < MAX_REGISTERS) return;
     const text = `There are ${MAX_REGISTERS} registers in ${this.#directory} already, which is the limit. Remove those of clusters that no longer exist.`;
     throw new SystoleError("too-many-requests", text);
   }

@@ -6,7 +6,7 @@ import { given } from "../../../kernel/objects.ts";
 import { asLines } from "../../../model/one-line.ts";
 import { createKeyFile, readKeyFile } from "../../../node/config/key.ts";
 import { epochMs } from "../../../os/clock.ts";
-import { EXIT } from "../../../os/errors.ts";
+import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { isLoopback, urlHost } from "../../../os/http/address.ts";
 import { lockStateDirectory } from "../../../os/state-directory.ts";
 import { RegisterStore } from "../../../standalone/arbiter/register-store.ts";
@@ -27,6 +27,14 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
   const tls = readTlsFiles(options, "the arbiter");
   const directory = lockStateDirectory(options.dir, epochMs(), "arbiter");
   try {
+    const store = new RegisterStore(options.dir);
+    const isExposed = tls === undefined && !isLoopback(address);
+    // An arbiter with a register has a vote. Its cluster would lose that vote if the arbiter did not start.
+    if (isExposed && (await store.count()) === 0) {
+      const text = `${address} is not a loopback address, so the token would cross the network unencrypted. Give --cert and --key: see docs/operate/quorum.md.`;
+      throw new SystoleError("tls-required", text);
+    }
+
     const tokenFile = options.tokenFile ?? join(options.dir, TOKEN_FILE);
     if (options.tokenFile === undefined && !existsSync(tokenFile)) createKeyFile(tokenFile);
     const token = Buffer.from(readKeyFile(tokenFile)).toString("hex");
@@ -36,7 +44,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
       address,
       port,
       token,
-      store: new RegisterStore(options.dir),
+      store,
       ...given({ tls }),
       log: (text) => io.out(asLines([text])),
       onBroken: () => broken.abort(),
@@ -49,9 +57,9 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
     io.out(
       `    "url": "${scheme}://${host}:${server.port}/registers/CLUSTER", "token": "the content of ${tokenFile}" } } }\n`,
     );
-    if (tls === undefined && !isLoopback(address))
+    if (isExposed)
       io.err(
-        "systole: The connection is not encrypted: anyone who can read the network traffic can read the token. Give --cert and --key.\n",
+        "systole: The connection is not encrypted: anyone who can read the network traffic can read the token. To change to HTTPS, see docs/operate/quorum.md.\n",
       );
 
     await untilStopped(io, broken.signal);
