@@ -12,9 +12,11 @@ import { metaTarget } from "../edits/meta.ts";
 import { readOption, setOption } from "../edits/options.ts";
 import { resourcePlaces } from "../edits/plan.ts";
 import { restartedResource } from "../edits/restart.ts";
+import { describeSetting } from "../records/lifetimes.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import { withHiddenParts } from "./hidden.ts";
+import { deniedLifetime } from "./lifetimes.ts";
 import { markedPartial } from "./partial.ts";
 import { spreadsOption } from "./privileged-options.ts";
 import { type Rights, rightsIn } from "./rights.ts";
@@ -168,6 +170,10 @@ export class Privileges {
 
     const denial = deniedWrite(this.cib, edited.cib, this.rules);
     if (denial !== undefined) return judgementOf(denial);
+
+    const mode = deniedLifetime(this.cib, edited.cib, this.rules);
+    if (mode !== undefined)
+      return { denied: `change the lifetime of ${describeSetting(mode)}: that needs the right to end it` };
 
     // The refusal names no element, because the setting may be hidden from the user.
     const setting = this.writesAll ? undefined : spreadSetting(this.cib, edited.cib);

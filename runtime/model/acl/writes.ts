@@ -1,8 +1,8 @@
 // Judges the difference between two CIBs by a user's ACL rules (rules.ts). To change an element's attributes, or to
-// create it, the user needs write access to that element. To delete it, or to reorder its children, the user needs
-// write access to everything below it, too.
+// create it, the user needs write access to that element. To delete it, to reorder its children, or to change
+// when it applies, the user needs write access to everything below it, too.
 
-import { type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
+import { type Element, sameAttributes, sameElement, sameElements } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { type Rights, rightsIn } from "./rights.ts";
@@ -54,10 +54,21 @@ function deniedBetween(before: Rights, after: Rights, path: CibPath): Denial | u
     if (denial !== undefined) return denial;
   }
 
+  // A rule with a date is a lifetime: it ends or begins all that the element sets.
+  const isRescheduled = !sameElements(timedRules(before.element), timedRules(after.element));
+  if (isRescheduled && !before.isAllWritable) return { action: "modify", path };
+
   // Order has meaning, as in a group, and concerns all of the children.
   const order = [...fresh.keys()].filter((key) => old.has(key));
   const isInOrder = [...old.keys()].filter((key) => fresh.has(key)).every((key, at) => key === order[at]);
   return isInOrder || before.isAllWritable ? undefined : { action: "reorder", path };
+}
+
+function timedRules({ children }: Element): Element[] {
+  // A rule that is only referred to may have a date.
+  const mayHaveDate = ({ name, attributes, children }: Element): boolean =>
+    name === "date_expression" || attributes["id-ref"] !== undefined || children.some(mayHaveDate);
+  return children.filter((child) => (child.name === "rule" || child.name === "lifetime") && mayHaveDate(child));
 }
 
 function deniedCreation(created: Rights, path: CibPath): Denial | undefined {
