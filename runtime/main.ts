@@ -30,6 +30,7 @@ import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
 import { pluginSettings } from "./node/config/plugin-settings.ts";
 import { reloadConfig } from "./node/config/reload.ts";
+import { refuseUnstoppableServices } from "./node/config/sandbox-check.ts";
 import { refuseForeignManager } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
@@ -285,6 +286,7 @@ async function openMachine(
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
 
   const bootMemory = restoreRecords(config, config.self.name, log);
+  refuseUnstoppableServices(config);
   const fencingMemory = new FencingMemoryFile(config.stateDirectory, bootMemory);
   const planner = openPlanner(log, closers);
   const shared = openObservers(parts, closers);

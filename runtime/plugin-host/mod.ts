@@ -7,3 +7,4 @@ export { createPluginHost } from "./host.ts";
 export { outcomeOf } from "./outcome.ts";
 export { prepareControlGroups } from "./sandbox/cgroup.ts";
 export { openPluginPool } from "./sandbox/plugin-pool.ts";
+export { findDeno } from "./sandbox/program.ts";

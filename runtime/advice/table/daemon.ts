@@ -86,7 +86,7 @@ export const DAEMON = {
     describe: (node: string, runtime: string) =>
       withFix(
         `Plugins are not sandboxed on ${node}: there is no Deno for this platform`,
-        `They run in ${runtime} with all rights of the node. ${INSTALL_DENO}, or set "sandbox": { "requireSandbox": true } to run none.`,
+        `They run in ${runtime} with all rights of the node. ${INSTALL_DENO}.`,
       ),
   },
   "sandbox-required": {
@@ -94,7 +94,7 @@ export const DAEMON = {
     meaning: "The node starts no plugin, because it has no sandbox.",
     describe: (node: string, reason: string, plugins: Names) => {
       const unusable = plugins.length === 0 ? "" : `${plugins.join(", ")} cannot be used here. `;
-      const fix = `${unusable}${INSTALL_DENO}, or remove requireSandbox from the node's configuration.`;
+      const fix = `${unusable}${INSTALL_DENO}. To run plugins with all rights of the node instead, set "sandbox": { "requireSandbox": false } in its configuration. Then restart the node.`;
       return withFix(`${node} starts no plugin: ${reason}`, fix);
     },
   },

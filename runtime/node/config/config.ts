@@ -96,7 +96,7 @@ export interface NodeConfig {
   /** The Unix group of each role. */
   readonly access: { readonly readOnly: string; readonly change: string };
   readonly sandbox: {
-    /** Refuses to run plugins if Deno is missing. */
+    /** Refuses to run plugins if Deno is missing. Default: true. */
     readonly requireSandbox: boolean;
     /** Runs plugins inside bubblewrap where it works. Default: true. */
     readonly wall?: boolean;
@@ -371,7 +371,7 @@ export function machineSettings(config: MachineFile, file: string): MachineSetti
     realTimePriority: config.realTimePriority ?? true,
     warnWithoutPriority: config.warnWithoutPriority ?? true,
     sandbox: {
-      requireSandbox: sandbox.requireSandbox ?? false,
+      requireSandbox: sandbox.requireSandbox ?? true,
       ...given({ wall: sandbox.bubblewrap ?? sandbox.wall, uid: sandbox.uid }),
     },
     pluginSignatures: signatureRules(config, absolute, file),

@@ -16,6 +16,7 @@ import { lockedProblems } from "../../plugin-host/sandboxing.ts";
 import { transportLoader } from "../../plugin-host/transports.ts";
 import { caseTwinError, type NodeConfig } from "./config.ts";
 import { keyFingerprint, readKeyFile } from "./key.ts";
+import { checkSandbox } from "./sandbox-check.ts";
 
 /**
  * Validates the parameters of the transport or the arbiter. They are in the node's file, so the error replaces the
@@ -40,12 +41,13 @@ async function checkParameters(
 }
 
 /**
- * Checks the names, the key and the plugins. `locked`: the plugins that were added to the cluster.
+ * Checks the names, the sandbox, the key and the plugins. `locked`: the plugins that were added to the cluster.
  * @throws SystoleError
  */
 export async function checkNodeConfig(config: NodeConfig, locked: readonly LockedPlugin[] = []) {
   const twins = caseTwinError(config);
   if (twins !== undefined) throw twins;
+  checkSandbox(config);
 
   const fingerprint = keyFingerprint(readKeyFile(config.keyFile));
   return { fingerprint, fullTrust: await checkConfiguredPlugins(config, locked) };

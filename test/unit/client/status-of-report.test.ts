@@ -55,7 +55,7 @@ test("sandboxed plugins are no problem", () => {
 
 test("unsandboxed plugins are reported for as long as they run, regardless of the event", () => {
   const { text } = shown({ confinement: "not sandboxed", held: "Node child process", used: [] });
-  assert.match(text, /Plugins are not sandboxed on n1: .* They run in Node child process .* "requireSandbox": true/);
+  assert.match(text, /Plugins are not sandboxed on n1: .* They run in Node child process .* package deno/);
 });
 
 test("a node that starts no plugins reports that, and which ones are missing", () => {
