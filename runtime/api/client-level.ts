@@ -34,11 +34,6 @@ export class ClientLevel {
     this.#isCommand = isCommand;
   }
 
-  /** Whether the client is of a release that states no level, and so cannot send `force`. */
-  get isLegacy(): boolean {
-    return this.#level < FEATURES.tolerantClients;
-  }
-
   /** Infers the level from a request. */
   observe(method: string, statedLevel = 1): void {
     this.#level = Math.max(this.#level, statedLevel, RELEASED_RESPONSES[1].has(method) ? 1 : 4);

@@ -14,11 +14,10 @@ import type { ApiHandlers } from "./server.ts";
 /** `node` is this node's name. */
 export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck) {
   return {
-    "cib-change": async ({ change, force }, { user, isLegacy }) => {
+    "cib-change": async ({ change, force }, { user }) => {
       const refuseIfStopping = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
       refuseIfStopping();
-      // `force` skips the check. An old client (`isLegacy`) cannot send `force`, so its changes are not checked either.
-      const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
+      const refusal = force ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
 
       // The check may have taken seconds.

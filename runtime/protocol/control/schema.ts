@@ -195,9 +195,9 @@ export const API = {
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
    * that adds or alters a resource, fence device or alert so that it cannot run is refused, unless `force` is true.
-   * `force` needs `checksChanges` in the hello. It defaults to true for a client that states no feature level. With
-   * `base`, it is refused as `stale` after any other change, except those that it `tolerates` (feature level 6) if they
-   * touch other elements: the changes of agents, or those of all writers.
+   * `force` needs `checksChanges` in the hello. With `base`, it is refused as `stale` after any other change, except
+   * those that it `tolerates` (feature level 6) if they touch other elements: the changes of agents, or those of all
+   * writers.
    */
   "cib-change": {
     params: closed({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }),

@@ -1,4 +1,4 @@
-// A real node checks agents in `cib-change`, unless the request is forced or comes from a released client.
+// A real node checks agents in `cib-change`, unless the request is forced.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ function createWithTypo(id: string) {
   return { id, edits: [{ edit: "put", parent, element } as const], who: "ann", why: "test" };
 }
 
-test("a resource that cannot run needs force, unless the client predates it", async (t) => {
+test("a resource that cannot run needs force, whatever level the client states", async (t) => {
   const cluster = await Cluster.create(t);
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
@@ -37,12 +37,12 @@ test("a resource that cannot run needs force, unless the client predates it", as
   assert.equal((await client.call("cib-change", { change: deletion })).outcome, "done");
   assert.deepEqual(await client.call("cib-change", { change }), done, "a repeated id gets its first outcome");
 
-  // Act as a client of an earlier release, which sends no `force` member. The first line is the node's greeting.
+  // Act as a client that states no level. The first line is the node's greeting.
   const socket = connect(one.socketPath);
   t.after(() => socket.destroy());
   const lines = createInterface({ input: socket });
   await once(lines, "line");
   socket.write(`${JSON.stringify({ id: 1, method: "cib-change", params: { change: createWithTypo("released") } })}\n`);
   const [reply] = await once(lines, "line");
-  assert.equal(JSON.parse(reply).result.outcome, "done");
+  assert.equal(JSON.parse(reply).result.code, "unknown-parameter");
 });
