@@ -33,10 +33,10 @@ function readLimits(text: string): ProcessLimits {
 
 function readEnvironment(args: readonly string[]): Record<string, string> {
   const environment: Record<string, string> = {};
-  for (const word of args) {
+  for (const [index, word] of args.entries()) {
     const split = word.indexOf("=");
     if (split < 1)
-      throw new AgentError("not-configured", `The parameter environment has "${word}", which is not NAME=value.`);
+      throw new AgentError("not-configured", `Word ${index + 1} of the parameter environment is not NAME=value.`);
     environment[word.slice(0, split)] = word.slice(split + 1);
   }
   return environment;

@@ -25,6 +25,8 @@ export interface Caller {
   readonly user: string;
   /** An administrator who has made the connection read-only, but still gets the output that failures quote. */
   readonly seesOutput?: boolean;
+  /** Such an administrator also gets command lines and environments, unless ACLs withhold secrets. */
+  readonly seesCommandLines?: boolean;
 }
 
 /** The user of this process. */
@@ -32,7 +34,8 @@ export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, use
 
 /** The same caller as read-only, so that handlers redact their responses. */
 export function withoutSecrets(caller: Caller): Caller {
-  return caller.role === "change" ? { ...caller, role: "readOnly", seesOutput: true } : caller;
+  const seesOutput = caller.role === "change" || caller.seesOutput === true;
+  return { ...caller, role: "readOnly", seesOutput, seesCommandLines: false };
 }
 
 export function isOwnerOnly(access: Access): boolean {

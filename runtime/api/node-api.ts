@@ -191,11 +191,12 @@ function pluginHandlers(deps: NodeApiDeps) {
 /** Handlers whose responses are redacted for read-only callers. */
 function readHandlers(deps: NodeApiDeps) {
   const { host, config, redactor } = deps;
-  const redactorFor = ({ seesOutput }: Caller): Redactor => (seesOutput ? redactor.keepingOutput : redactor);
   const visibleCib = async (cib: Element, caller: Caller): Promise<Element> =>
-    caller.role === "change" ? cib : await redactorFor(caller).redactCib(cib);
+    caller.role === "change" ? cib : await redactor.for(caller).redactCib(cib);
   const redacted = async <Result extends object>(response: Result, caller: Caller): Promise<Result> =>
-    caller.role === "change" ? response : withRedactedTexts(response, await redactorFor(caller).textRedactor(host.cib));
+    caller.role === "change"
+      ? response
+      : withRedactedTexts(response, await redactor.for(caller).textRedactor(host.cib));
   const statusReport = async (network: TransportReport, caller: Caller): Promise<StatusReport> => {
     const report = { readiness: deps.reporting.readiness(), ...statusOf(deps, network) };
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
@@ -225,7 +226,7 @@ function readHandlers(deps: NodeApiDeps) {
       ...given({ standing: host.standing }),
     }),
     events: async (query, caller) => {
-      const redact = caller.role === "change" ? undefined : await redactorFor(caller).historyRedactor(host.cib);
+      const redact = caller.role === "change" ? undefined : await redactor.for(caller).historyRedactor(host.cib);
       const featureLevelOf = (id: NodeId) =>
         id === host.rpc.self
           ? FEATURE_LEVEL
@@ -266,7 +267,7 @@ function readHandlers(deps: NodeApiDeps) {
 async function availabilityFor({ host, reporting, redactor }: NodeApiDeps, sinceEpochMs: number, caller: Caller) {
   const record = await reporting.availability(sinceEpochMs);
   if (caller.role === "change") return record;
-  const redact = await (caller.seesOutput ? redactor.keepingOutput : redactor).historyRedactor(host.cib);
+  const redact = await redactor.for(caller).historyRedactor(host.cib);
   return withRedactedTexts(record, redact);
 }
 

@@ -51,7 +51,7 @@ import { noteConnection, takeTurn } from "./turns.ts";
 export type ApiHandlers = {
   readonly [Method in HandledMethod]: (
     params: ApiParams<Method>,
-    caller: Caller & { readonly isLegacy?: boolean },
+    caller: Caller,
   ) => ApiResult<Method> | Promise<ApiResult<Method>>;
 };
 
@@ -450,15 +450,13 @@ class Client implements EventListener, SlotHolder {
 
   #handle<Method extends HandledMethod>(method: Method, params: unknown, caller: Caller): unknown {
     const call: Call = (name, checked, isRedacted) =>
-      this.#options.handlers[name](checked, {
-        ...(isRedacted ? withoutSecrets(caller) : caller),
-        isLegacy: this.#level.isLegacy,
-      });
+      this.#options.handlers[name](checked, isRedacted ? withoutSecrets(caller) : caller);
     return this.#acls.call(caller, method, validateParams(method, params), call);
   }
 
   #dropToReadOnly({ keepOutput }: ApiParams<"look-only">, caller: Caller): ApiResult<"look-only"> {
-    this.#caller = { ...caller, role: "readOnly", seesOutput: keepOutput === true && caller.role === "change" };
+    const isCleared = keepOutput === true && caller.role === "change";
+    this.#caller = { ...caller, role: "readOnly", seesOutput: isCleared, seesCommandLines: isCleared };
     return { accepted: true };
   }
 

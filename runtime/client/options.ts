@@ -14,6 +14,7 @@ import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
 import {
   ACTIVATION,
   CLUSTER_SECRET,
+  CREATION,
   FORMER_CONTAINERS,
   NEVER_RUN,
   PROOFS,
@@ -47,6 +48,7 @@ export async function getProperties(
     name.startsWith(RULES_PROPERTY) ||
     name.startsWith(REMOTE_STOP.name) ||
     name.startsWith(FORMER_CONTAINERS.name) ||
+    name.startsWith(CREATION.name) ||
     name === PATCH_PROPERTY ||
     [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name, PROOFS.name].some((prefix) =>
       name.startsWith(prefix),

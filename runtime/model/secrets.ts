@@ -1,9 +1,10 @@
 // Redacts secrets from a CIB, for read-only users and reports. The result can still be scheduled and explained.
 //
 // A parameter is secret if its agent declares it so, or if its name suggests it. Operation digests are derived from the
-// parameters and would allow offline guessing, so they are redacted too.
+// parameters and would allow offline guessing, so they are redacted too. For read-only users, command lines and
+// environments are hidden in the same way.
 
-import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
+import { childNamed, type Element, element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
 import { engineOf, replicaHosts } from "./cib/replicas.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
@@ -11,10 +12,12 @@ import { mapChildren } from "./cib/sections.ts";
 import { RESTART_REQUESTED } from "./edits/restart.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
 import { ENTRY } from "./history/entries.ts";
+import { createdEpochMs } from "./records/creations.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
 import { withoutPrivateNames } from "./records/preflight/private-names.ts";
 import { WEB_TOKEN } from "./records/safety-state.ts";
+import { isCommandLine } from "./values/command-lines.ts";
 import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
@@ -125,26 +128,39 @@ export interface CibRedactor {
   readonly shown: (cib: Element) => Element;
 }
 
-/** `names`: the parameters that agents declare secret. `cleanText` redacts exit reasons. */
+interface RedactionOptions {
+  /** Redacts exit reasons. */
+  readonly cleanText?: (text: string) => string;
+  readonly hidesCommandLines?: boolean;
+}
+
+/** `names`: the parameters that agents declare secret. */
 export function createCibRedactor(
   configuration: Element,
   names: ReadonlySet<string>,
-  cleanText = redactPasswords,
+  { cleanText = redactPasswords, hidesCommandLines = false }: RedactionOptions = {},
 ): CibRedactor {
   const found = new Set<string>();
-  const redacted = withoutValues(configuration, names, found);
+  const withoutSecrets = withoutValues(configuration, names, found);
+  const redacted = hidesCommandLines ? withoutCommandLines(withoutSecrets) : withoutSecrets;
+  const cib = element("cib", {}, [configuration]);
+  // A failure from before a resource was created is that of a former resource with its id.
+  const cleanReason: CleanReason = (reason, resource, epochSeconds) => {
+    const isFormer = epochSeconds < Math.floor((createdEpochMs(cib, resource) ?? 0) / 1000);
+    return cleanText(isFormer ? withoutOutput(reason) : reason);
+  };
   const changed = changedResources(configuration, redacted);
   const ids = new Set((childNamed(configuration, "resources")?.children ?? []).flatMap(primitiveIds));
   // Promotion scores and fail counts are not redacted, whatever their names, because the scheduler needs them.
   const isState = (name: string): boolean => ids.has(baseId(resourceOfAttribute(name) ?? ""));
   const clean = memoize((each: Element) =>
-    withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanText),
+    withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanReason),
   );
   const shown = (each: Element): Element => {
     if (each === configuration) return redacted;
     return ABOVE_HISTORIES.has(each.name) ? mapChildren(each, shown) : clean(each);
   };
-  return { secrets: [...found], shown: (cib) => shown(withoutPrivateNames(cib)) };
+  return { secrets: [...found], shown: (whole) => shown(withoutPrivateNames(whole)) };
 }
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
@@ -191,6 +207,28 @@ function withoutValues(
   return redact(top, false, false);
 }
 
+/**
+ * Hides the command lines and environments of resources and alerts. A node attribute with such a name, as in
+ * `environment=test`, is none.
+ */
+function withoutCommandLines(configuration: Element): Element {
+  const isHidden = (name = "", value = ""): boolean => isCommandLine(name, value) && !isSecretReference(value);
+  const hide = (each: Element, parent: string): Element => {
+    const { name, attributes } = each;
+    if (name === "podman" || name === "docker") {
+      const hidden = ENGINE_ARGUMENTS.filter((key) => isHidden(key, attributes[key]));
+      return hidden.reduce((engine, key) => withAttributes(engine, { [key]: REDACTED }), each);
+    }
+    if (name !== "nvpair") return mapChildren(each, (child) => hide(child, name === "attributes" ? parent : name));
+
+    const isParameter = parent === "instance_attributes";
+    return isParameter && isHidden(attributes["name"], attributes["value"])
+      ? withAttributes(each, { value: REDACTED })
+      : each;
+  };
+  return mapChildren(configuration, (section) => (section.name === "nodes" ? section : hide(section, "")));
+}
+
 function redactEngine(engine: Element): Element {
   const changes = ENGINE_ARGUMENTS.flatMap((name) => {
     const text = engine.attributes[name] ?? "";
@@ -214,7 +252,7 @@ function changedResources(before: Element, after: Element): ReadonlyMap<string, 
     if (names.size > 0) for (const id of primitiveIds(whole)) changed.set(id, names);
 
     const engine = engineOf(whole);
-    if (engine !== undefined && redactEngine(engine) !== engine)
+    if (engine !== undefined && engineOf(now?.children[at] ?? whole) !== engine)
       for (const { container } of replicaHosts(whole, engine)) changed.set(container, new Set(ENGINE_ARGUMENTS));
   }
   return changed;
@@ -231,6 +269,8 @@ function hasReferences({ attributes, children }: Element): boolean {
   return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(hasReferences);
 }
 
+type CleanReason = (reason: string, resource: string, epochSeconds: number) => string;
+
 /**
  * Redacts the digests in the histories of resources with redacted parameters. An entry keeps `op-secure-digest` if that
  * excludes all those parameters, and the scheduler then compares this digest. `changed`: the result of
@@ -239,16 +279,21 @@ function hasReferences({ attributes, children }: Element): boolean {
 function withoutDigests(
   top: Element,
   changed: ReadonlyMap<string, ReadonlySet<string>>,
-  cleanText: (text: string) => string,
+  cleanReason: CleanReason,
 ): Element {
-  const clean = (each: Element, enclosingNames: ReadonlySet<string> | undefined): Element => {
-    const names = each.name === "lrm_resource" ? changed.get(baseId(each.attributes["id"] ?? "")) : enclosingNames;
-    const kept = mapChildren(each, (child) => clean(child, names));
+  const clean = (each: Element, enclosing: string): Element => {
+    const resource = each.name === "lrm_resource" ? baseId(each.attributes["id"] ?? "") : enclosing;
+    const kept = mapChildren(each, (child) => clean(child, resource));
     if (each.name === "nvpair" && each.attributes["name"] === "#digests-all")
       return withAttributes(kept, { value: REDACTED });
     if (each.name !== ENTRY) return kept;
-    const reason = each.attributes["exit-reason"];
-    const cleaned = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
+
+    const { "exit-reason": reason, "last-rc-change": time } = each.attributes;
+    const cleaned =
+      reason === undefined
+        ? kept
+        : withAttributes(kept, { "exit-reason": cleanReason(reason, resource, Number(time)) });
+    const names = changed.get(resource);
     const digest = each.attributes["op-digest"];
     if (names === undefined || digest === undefined || digest === RESTART_REQUESTED) return cleaned;
     const secure = (each.attributes["op-secure-params"] ?? "").split(" ");
@@ -256,5 +301,5 @@ function withoutDigests(
     const others = isSecure ? {} : { "op-secure-digest": undefined };
     return withAttributes(cleaned, { "op-digest": REDACTED, "op-restart-digest": undefined, ...others });
   };
-  return clean(top, undefined);
+  return clean(top, "");
 }

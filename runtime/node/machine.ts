@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { emptyCib } from "../kernel/cib/version.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
+import { createdEpochMs } from "../model/records/creations.ts";
 import { sharedRecord } from "../model/records/shared-record.ts";
 import { nodeAttribute, runningInstances } from "../model/status/instances.ts";
 import type { NodeLosses } from "../model/status/losses.ts";
@@ -84,5 +85,6 @@ export function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterVi
     attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
     record: (resource) => sharedRecord(machine.cib, resource),
     operationParameters: (resource) => operationParameterNames(machine.cib, resource),
+    createdEpochMs: (resource) => createdEpochMs(machine.cib, resource),
   };
 }

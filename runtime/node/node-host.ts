@@ -98,6 +98,7 @@ export class NodeHost {
       readPowers: () => powers.read(),
       nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
+      isEstablished: () => this.standing?.established === true,
       requestAgent: (request) => this.agents.request(request),
     });
     serveActivity(this.rpc, machine);

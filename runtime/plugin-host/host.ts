@@ -11,6 +11,7 @@ import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import { unlessAborted, withDeadline } from "../os/deadline.ts";
 import { realTimers } from "../os/timers.ts";
 import type { DeviceCall, ResourceIdentity } from "../services/calls.ts";
+import { isNative } from "../services/executor/ocf.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { AlertCalls } from "./calls/alert-sinks.ts";
@@ -29,7 +30,7 @@ import { findStray } from "./calls/strays.ts";
 import { Watches } from "./calls/watches.ts";
 import type { AgentLog } from "./capabilities/agent-log.ts";
 import { ownAttribute } from "./capabilities/cluster.ts";
-import { openDaemons } from "./capabilities/daemons.ts";
+import { type Daemons, openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
 import { openStateStore, type StateStore } from "./capabilities/state.ts";
@@ -113,7 +114,8 @@ export function openInstanceDeps(
 ) {
   const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck, onDiagnosis } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
-  const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
+  const createdEpochMs = (instance: string) => cluster?.createdEpochMs?.(instance);
+  const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment, createdEpochMs });
   const { audit, readSecret, storedSecrets, bootMemory } = options;
   const deps: InstanceDeps = {
     nodeName,
@@ -315,11 +317,12 @@ function announce(agentLog: AgentLog, resource: ResourceIdentity, verb: string):
   if (resource.class === "ocf" && resource.provider === "systole") agentLog.begin(resource.id, verb);
 }
 
-function withAnnouncements(agentLog: AgentLog, planners: Planners): Planners {
+function withAnnouncements({ agentLog, claimOutput }: Daemons, planners: Planners): Planners {
   return {
     ...planners,
     "resource-agent"(call, options) {
       announce(agentLog, call.resource, call.verb);
+      if (call.verb === "start" && isNative(call.resource)) claimOutput(call.resource.id);
       return planners["resource-agent"](call, options);
     },
     "fence-device"(call, options) {
@@ -383,7 +386,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const scripts = new ScriptAgents(resourceClasses, deps);
   const started = { ...withProcess(plugins), start: pool.start };
   const agents = openAgents(options, deps, { plugins: started, scripts, updateTests, residency });
-  const planners = withAnnouncements(daemons.agentLog, {
+  const planners = withAnnouncements(daemons, {
     "resource-agent": agents.plan,
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),

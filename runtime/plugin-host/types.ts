@@ -97,6 +97,8 @@ export interface ClusterReader {
   record?(resource: string): Awaitable<string | undefined>;
   /** The names of the parameters that the configuration sets for single operations of the resource. */
   operationParameters?(resource: string): ReadonlySet<string>;
+  /** When the resource got its id, if that is recorded (model/records/creations.ts). */
+  createdEpochMs?(resource: string): number | undefined;
 }
 
 /** A reader that is backed by the CIB. */

@@ -4,6 +4,7 @@
 import { randomUUID } from "node:crypto";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
+import { createdEpochMs } from "../model/records/creations.ts";
 import { UnansweredError } from "../node/remote/link.ts";
 import { nowMs } from "../os/clock.ts";
 import { errorText } from "../os/errors.ts";
@@ -34,6 +35,7 @@ export class RemoteCluster implements ClusterReader {
   readonly #node: string;
   readonly #owner: Pick<Owner, "request">;
   #attributes = new Map<string, string>();
+  #records = lockCib([]);
   /**
    * True until a new link has delivered the attributes. That first list precedes the writes that the daemon sends
    * again, so its differences are no changes.
@@ -47,6 +49,15 @@ export class RemoteCluster implements ClusterReader {
   constructor(node: string, owner: Pick<Owner, "request">) {
     this.#node = node;
     this.#owner = owner;
+  }
+
+  /** Takes the properties of the message "plugins". */
+  useRecords(records: Pairs): void {
+    this.#records = lockCib(records);
+  }
+
+  createdEpochMs(resource: string): number | undefined {
+    return createdEpochMs(this.#records, resource);
   }
 
   ownerChanged(): void {

@@ -19,9 +19,11 @@ import { FENCE_WAITS } from "../model/fencing/waits.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { holdOf } from "../model/records/cluster-stop.ts";
+import { withCreations } from "../model/records/creations.ts";
 import { withoutEndedLifetimes } from "../model/records/lifetimes.ts";
 import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
+import { withoutOutdatedResults } from "../model/records/proofs.ts";
 import { rosterOf } from "../model/records/roster.ts";
 import {
   CLUSTER_SECRET,
@@ -58,7 +60,7 @@ export function guardChange(config: GuardConfig, change: ProposedChange): Elemen
 
 function guardConfiguration(
   { nodes }: GuardConfig,
-  { request, from, previous, next }: ProposedChange,
+  { request, from, previous, next, epochMs }: ProposedChange,
 ): Element | string {
   if (holdsServices(previous) && holdOf(next) !== undefined && !holdsServices(next))
     return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
@@ -91,7 +93,8 @@ function guardConfiguration(
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
   const kept = withoutEndedLifetimes(keepSafetyState(wanted, previous, mayChange).cib);
-  return withNewResources(previous, withActivations(previous, kept));
+  const completed = withNewResources(previous, withActivations(previous, kept));
+  return withoutOutdatedResults(previous, withCreations(previous, completed, epochMs));
 }
 
 /**

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { hasFields } from "../events.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { addRemoteNode } from "../lab/remote-node.ts";
@@ -82,12 +83,11 @@ test("a remote node that restarts without Deno leaves its services alone, and re
     await machine.ended();
     start(environment);
   };
-  const status = async () => (await cluster.attempt(n1, "systole status --json")).out;
   await restart(withoutDeno);
-  await eventually(async () => /"agent-uncallable"/.test(await status()), "the status reports the agent");
-  assert.match(await status(), /requireSandbox/);
+  await cluster.event("the agent is refused", 0, (event) => hasFields(event, { code: "agent-uncallable", node: "r1" }));
+  assert.match((await cluster.attempt(n1, "systole status")).out, /requireSandbox/);
 
   await restart({});
-  await eventually(async () => !/"agent-uncallable"/.test(await status()), "the problem clears");
+  await cluster.event("the problem clears", 0, (event) => hasFields(event, { code: "recovered", node: "r1" }));
   assertUndisturbed(before);
 });

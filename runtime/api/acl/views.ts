@@ -4,6 +4,7 @@ import { stepsOfReport } from "../../advice/status/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
 import { withHiddenHistory } from "../../model/acl/histories.ts";
 import { Privileges } from "../../model/acl/privileges.ts";
+import { createdEpochMs } from "../../model/records/creations.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import type { ApiParams, StatusReport } from "../../protocol/control/schema.ts";
@@ -82,6 +83,7 @@ function visibleWork(privileges: Privileges, pending: Pending, { fencingHistory 
 }
 
 interface EventSubject {
+  readonly epochMs: number;
   readonly text: string;
   readonly resource?: string;
   readonly resources?: readonly string[];
@@ -89,12 +91,13 @@ interface EventSubject {
 
 /**
  * Whether the user may see an event. It must be about resources that the user can read: any other event may quote
- * anything.
+ * anything. An event from before their creation is about former resources with the same ids.
  */
-export function showsEvent(privileges: Privileges, { text, resource, resources = [] }: EventSubject): boolean {
+export function showsEvent(privileges: Privileges, { epochMs, text, resource, resources = [] }: EventSubject): boolean {
   if (privileges.readsAll) return true;
 
   const subjects = resource === undefined ? resources : [resource, ...resources];
-  const isAboutOwn = subjects.length > 0 && subjects.every((id) => privileges.sees(id));
+  const isOwn = (id: string) => privileges.sees(id) && epochMs >= (createdEpochMs(privileges.cib, id) ?? 0);
+  const isAboutOwn = subjects.length > 0 && subjects.every(isOwn);
   return privileges.readsMembership && isAboutOwn && !privileges.mentionsHidden(text);
 }

@@ -3,6 +3,7 @@
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
+import type { Redactor } from "../../node/diagnostics/redactor.ts";
 import type { NodeHost } from "../../node/node-host.ts";
 import type { Observers } from "../../node/observers.ts";
 import { RemoteLinks, type RemoteLinksDeps } from "../../node/remote/links.ts";
@@ -23,6 +24,7 @@ export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps,
   readonly config: NodeConfig;
   readonly plugins: Pick<PluginHost, "trust">;
   readonly observers: Observers;
+  readonly redactor: Redactor;
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
 }
 
@@ -53,7 +55,9 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     bundle: async (sha512) => plugins.trust.bundle(sha512) ?? (await host.fetchBundle(sha512)),
     replaceRecord: (resource, expected, value, node) => host.agents.replaceRecord(resource, expected, value, node),
     runTool: async (params, caller) => {
-      tools ??= import("./tools.ts").then(({ RemoteTools }) => new RemoteTools(deps, refusals));
+      // A remote node sees only the parameters of its own resources, which its agents get anyway.
+      const redactor = deps.redactor.for({ seesCommandLines: true });
+      tools ??= import("./tools.ts").then(({ RemoteTools }) => new RemoteTools({ ...deps, redactor }, refusals));
       return await (await tools).run(params, caller);
     },
   });

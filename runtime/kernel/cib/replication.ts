@@ -66,6 +66,7 @@ export interface ProposedChange {
   readonly previous: Element;
   /** `previous` with the request's edits applied. */
   readonly next: Element;
+  readonly epochMs: number;
 }
 
 export interface ReplicationDeps {
@@ -173,7 +174,7 @@ export class Replication {
     if (this.#deduplicate(from, request)) return;
 
     const previous = this.#head;
-    const result = this.#evaluate(previous, request, from);
+    const result = this.#evaluate(previous, request, from, epochMs);
     if ("code" in result) {
       this.#respond(from, request.id, { outcome: "refused", code: result.code, reason: result.text });
       return;
@@ -248,6 +249,7 @@ export class Replication {
     previous: Element,
     request: ChangeRequest,
     from: NodeId,
+    epochMs: number,
   ):
     | { readonly edited: Element; readonly changes: readonly CibChange[]; readonly durable: boolean }
     | ConfigurationProblem {
@@ -262,7 +264,7 @@ export class Replication {
 
     const edited = applyRequest(previous, request, { log: this.#deps.log, uncommitted: this.#pending });
     if (!edited.ok) return { code: edited.code, text: edited.reason };
-    const next = this.#deps.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
+    const next = this.#deps.guard?.({ request, from, previous, next: edited.cib, epochMs }) ?? edited.cib;
     if ("code" in next) return next;
 
     const changes = diffElements(previous, next);

@@ -28,6 +28,7 @@ import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf } from "../plugins/traits.ts";
+import { isCommandLine } from "../values/command-lines.ts";
 import { isSecretName } from "../values/secret-name.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 import type { Survey } from "./preflight/survey.ts";
@@ -131,7 +132,7 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
 /**
  * The value of the attribute. Equal results give an equal text. The value has a size limit, which is spent in this
  * order: stray copies, reasons, surveys. Resources with the same result share one entry. `secretNames`: the parameters
- * that agents declare secret.
+ * that agents declare secret. Command lines are left out of the fingerprints like these.
  */
 export function preflightText(
   results: readonly (readonly [Definition, Preflight, (Survey | undefined)?])[],
@@ -153,16 +154,20 @@ export function preflightText(
     return reasons.has(reason) ? reason : OMITTED_REASON;
   };
 
+  const omitted = new Set(secretNames);
+  for (const [{ parameters }] of results)
+    for (const [name, value] of parameters) if (isCommandLine(name, value)) omitted.add(name);
+
   const entries = results.map(([definition, result, survey]) => ({
     survey,
     result: result.reason === undefined ? result : { ...result, reason: fitted(result.reason) },
-    fingerprint: fingerprintOf(definition, secretNames),
+    fingerprint: fingerprintOf(definition, omitted),
   }));
   const groups = [...groupBy(entries, ({ result }) => JSON.stringify(result)).values()].map((group) => ({
     ...group[0]?.result,
     resources: group.map(({ fingerprint }) => fingerprint).join(" "),
   }));
-  const record = { omitted: [...secretNames].sort(compareText), results: groups, ...(strays.length > 0 && { strays }) };
+  const record = { omitted: [...omitted].sort(compareText), results: groups, ...(strays.length > 0 && { strays }) };
 
   const size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
   const surveys = fittedSurveys(entries, CIB_LIMITS.attributeCharacters - size);

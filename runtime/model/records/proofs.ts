@@ -6,11 +6,15 @@
 
 import * as Type from "typebox";
 import { Check } from "typebox/schema";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
-import type { Moment } from "../cib/moment.ts";
+import { lastWritten, type Moment } from "../cib/moment.ts";
+import { readParameters } from "../cib/resources.ts";
+import { configSection } from "../cib/sections.ts";
 import { checksumOf } from "../values/checksum.ts";
+import { isCommandLine } from "../values/command-lines.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 import { isAnyWithin, mountPointsOf } from "./preflight/suppliers.ts";
 import { surveySchema } from "./preflight/survey.ts";
@@ -162,6 +166,26 @@ export function resultEdits(cib: Element, drill: DrillRecord, moment: Moment): C
   const earlier = records.find(({ id }) => id === drill.id)?.results ?? [];
   const latest = [...new Map([...earlier, ...drill.results].map((result) => [result.node, result])).values()];
   return latest.length === 0 ? ofOthers : [...ofOthers, recordEdit(cib, drill, latest)];
+}
+
+/**
+ * Completes a change: removes the results of services whose command lines it alters. The basis does not cover these
+ * parameters, because read-only users could guess them from it.
+ */
+export function withoutOutdatedResults(previous: Element, next: Element): Element {
+  if (configSection(previous, "resources") === configSection(next, "resources")) return next;
+
+  const commandLinesOf = (cib: Element, id: string): string => {
+    const configuration = configurationAt(cib, lastWritten(previous));
+    const resource = primitivesById(configuration).get(id);
+    const parameters = resource === undefined ? [] : [...readParameters(resource, configuration.input)];
+    return JSON.stringify(parameters.filter(([name, value]) => isCommandLine(name, value)).sort());
+  };
+  const edits = recordsIn(next)
+    .filter(({ primitives }) => primitives.some((id) => commandLinesOf(previous, id) !== commandLinesOf(next, id)))
+    .map((record) => recordEdit(next, record, []));
+  const edited = applyEdits(next, edits);
+  return edited.ok ? edited.cib : next;
 }
 
 /** Removes the failures of the services with one of these resources, on one node or on all. */

@@ -86,6 +86,9 @@ export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, 
 /** Resources that have never run (never-run.ts). They may have run since an old copy was made. */
 export const NEVER_RUN: SafetyKind = { of: "cluster", name: "systole-never-run-" };
 
+/** When resources got their ids (creations.ts). An old copy may describe a former resource with the same id. */
+export const CREATION: SafetyKind = { of: "cluster", name: "systole-created-", fromBackup: true };
+
 /** What the waiting replicas of a halted rollout start with (former-containers.ts). */
 export const FORMER_CONTAINERS: SafetyKind = { of: "cluster", name: "systole-former-containers-" };
 
@@ -146,6 +149,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   REMOTE_STOP,
   ACTIVATION,
   NEVER_RUN,
+  CREATION,
   FORMER_CONTAINERS,
   // An old copy would give the turn to a second node (patch-turn.ts).
   { of: "cluster", name: "systole-patch" },
@@ -295,7 +299,9 @@ export function keepSafetyState(
   const edited = applyEdits(wanted, recordEdits(wanted, unwanted, restored));
   // The records were in a CIB, so they fit into one; if they do not, nothing of `wanted` is taken.
   const cib = edited.ok ? edited.cib : running;
-  const notable = [...unwanted, ...restored].filter(({ kind }) => kind !== NEVER_RUN && kind !== FORMER_CONTAINERS);
+  const notable = [...unwanted, ...restored].filter(
+    ({ kind }) => ![NEVER_RUN, CREATION, FORMER_CONTAINERS].includes(kind),
+  );
   return { cib, kept: [...new Set(notable.map(recordName))].sort() };
 }
 

@@ -13,29 +13,42 @@ interface Redaction {
   readonly redactText: (text: string) => string;
 }
 
+/** What a reader sees beyond a read-only user. */
+export interface Clearance {
+  /** The output of services that failures quote. */
+  readonly seesOutput?: boolean;
+  /** The parameters that hold a command line or an environment. */
+  readonly seesCommandLines?: boolean;
+}
+
 /**
- * Hides the known secrets, the quoted output of services, and every parameter of an agent that cannot be asked which of
- * its parameters are secret.
+ * Hides the known secrets, the quoted output of services, command lines, and every parameter of an agent that cannot be
+ * asked which of its parameters are secret.
  */
 export class Redactor {
   readonly #source: SecretSource;
   readonly #known: KnownSecrets;
   /** Cached by configuration: clients poll, and only the status differs. */
   readonly #redactions = new WeakMap<Element, Promise<Redaction>>();
-  #keepingOutput: Redactor | undefined;
-  readonly #keepsOutput: boolean;
+  readonly #variants = new Map<string, Redactor>();
+  readonly #clearance: Clearance;
 
-  constructor(source: SecretSource, known: KnownSecrets, { keepsOutput = false } = {}) {
-    this.#keepsOutput = keepsOutput;
+  constructor(source: SecretSource, known: KnownSecrets, clearance: Clearance = {}) {
+    this.#clearance = clearance;
     this.#source = source;
     this.#known = known;
     known.useSecretNames((configuration) => source.secretNames(configuration));
   }
 
-  /** A redactor for administrators, which leaves the output of services in place. */
-  get keepingOutput(): Redactor {
-    this.#keepingOutput ??= new Redactor(this.#source, this.#known, { keepsOutput: true });
-    return this.#keepingOutput;
+  /** The redactor for a reader with this clearance. */
+  for({ seesOutput = false, seesCommandLines = false }: Clearance): Redactor {
+    if (!seesOutput && !seesCommandLines) return this;
+
+    const key = `${seesOutput} ${seesCommandLines}`;
+    const variant =
+      this.#variants.get(key) ?? new Redactor(this.#source, this.#known, { seesOutput, seesCommandLines });
+    this.#variants.set(key, variant);
+    return variant;
   }
 
   async redactCib(cib: Element): Promise<Element> {
@@ -59,8 +72,11 @@ export class Redactor {
     if (known !== undefined) return known;
     const redaction = this.#source.secretNames(configuration).then((names): Redaction => {
       const redactText = (text: string): string =>
-        this.#known.redact(redact(this.#keepsOutput ? text : withoutOutput(text), secrets));
-      const cibRedactor = createCibRedactor(configuration, names, redactText);
+        this.#known.redact(redact(this.#clearance.seesOutput ? text : withoutOutput(text), secrets));
+      const cibRedactor = createCibRedactor(configuration, names, {
+        cleanText: redactText,
+        hidesCommandLines: !this.#clearance.seesCommandLines,
+      });
       const secrets = cibRedactor.secrets.filter(isDistinctive);
       return { cibRedactor, redactText };
     });

@@ -6,6 +6,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { operationParameterNames } from "../../model/cib/operation-parameters.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
+import { creationRecords } from "../../model/records/creations.ts";
 import { lockProperty, lockValue, readPluginLock } from "../../model/records/plugin-lock.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { resourcesOf, usedPlugins } from "../../plugin-host/cib-support.ts";
@@ -16,15 +17,18 @@ const knownPlugins = new WeakMap<Element, ViewMessage>();
 
 /**
  * The plugins to send, which are the same for all remote nodes. They are only resource agents: a remote node runs no
- * fence device, alert sink or arbiter.
+ * fence device, alert sink or arbiter. The times at which resources were created travel with the lock.
  */
 function pluginsOf(cib: Element, configuration: Element): ViewMessage {
   const isAgent = ({ kind }: { readonly kind: string }) => kind === "resource-agent";
   const plugins = knownPlugins.get(configuration) ?? {
     type: "plugins",
-    lock: readPluginLock(cib)
-      .plugins.filter(isAgent)
-      .map((plugin) => ({ name: lockProperty(plugin.kind, plugin.name), value: lockValue(plugin) })),
+    lock: [
+      ...readPluginLock(cib)
+        .plugins.filter(isAgent)
+        .map((plugin) => ({ name: lockProperty(plugin.kind, plugin.name), value: lockValue(plugin) })),
+      ...creationRecords(cib).map(({ name, pair }) => ({ name, value: pair.attributes["value"] ?? "" })),
+    ],
     agents: usedPlugins(resourcesOf(cib) ?? configuration)
       .filter(isAgent)
       .map(({ name }) => name),

@@ -7,6 +7,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { AGENT_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
 import { epochMs } from "../../os/clock.ts";
+import { poll } from "../../os/poll.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
@@ -25,11 +26,16 @@ export interface OutputDeps {
   readonly plugins: Pick<PluginHost, "output">;
   readonly nodeName: string;
   readonly cib: () => Element;
+  /** False while a member catches up. Its CIB may not tell yet that an id belongs to another resource. */
+  readonly isEstablished?: () => boolean;
   readonly redact: (text: string) => string;
 }
 
 /** Resolves when there are new lines, or after the query's `waitMs`. */
 export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcResult<"output">> {
+  const { isEstablished = () => true } = deps;
+  if (!(await poll(isEstablished, { intervalMs: POLL_MS, timeoutMs: OUTPUT_LIMITS.waitMs }))) return { outputs: [] };
+
   const untilMs = performance.now() + (query.waitMs ?? 0);
   for (;;) {
     const outputs = await readOutputs(query, deps);

@@ -33,6 +33,8 @@ export interface RpcServiceDeps {
   readonly log: Log;
   readonly version: string;
   readonly cib: () => Element;
+  /** Whether this node has the same CIB as the other members. */
+  readonly isEstablished: () => boolean;
   readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly MachineResult[]>;
   readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;

@@ -16,7 +16,7 @@ import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
 import { agentMarkOf } from "../../model/plugins/agent-lines.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { resultWithin } from "../../os/deadline.ts";
+import { resultWithin, unlessAborted } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
 import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
@@ -28,6 +28,7 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
+import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { AgentLog } from "./agent-log.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
@@ -41,6 +42,7 @@ import {
   managedLogFile,
   managedOutput,
   numberedInstances,
+  ownsOutput,
   prepareOutput,
 } from "./output-directory.ts";
 import { lastOutput, type OutputPage, type PageRequest, readPage } from "./output-reader.ts";
@@ -87,6 +89,8 @@ export interface Daemons {
   describe(instance: string, reason?: string): Promise<string | undefined>;
   readonly output: DaemonOutput;
   readonly agentLog: AgentLog;
+  /** Call before a start. Deletes the output of a former resource with this id. */
+  claimOutput(instance: string): void;
   /** Waits briefly until the lines of agents are written. */
   flushAgentLog(): Promise<void>;
   stopAll(signal: AbortSignal): Promise<void>;
@@ -101,6 +105,8 @@ export interface DaemonDeps {
   /** Directory for the log files that the host manages. */
   readonly outputFolder: string;
   readonly childEnvironment: Readonly<Record<string, string>>;
+  /** When the configured resource got its id. Without that time, all output under the id counts as its own. */
+  readonly createdEpochMs?: (instance: string) => number | undefined;
 }
 
 /** The last process that this node has started for each instance. */
@@ -113,6 +119,7 @@ type Exits = Map<string, Pick<Child, "pid" | "exited">>;
 const EXIT_EVENT_DELAY_MS = 500;
 /** How long the report of an exit waits for the daemon's last output. */
 const QUOTE_TIMEOUT_MS = 1_000;
+const FORMER_DAEMON = "Its process was started for a former resource with this id. Restart it to see its output.";
 
 /**
  * The last output of daemons that have ended, not yet redacted. Cached, because the monitor and the stop that recovers
@@ -180,8 +187,22 @@ function logFileOf(known: DaemonRecord | Intention, instance: string, { outputFo
   return { path, file, pid, named: path !== managedOutput(outputFolder, instance) };
 }
 
-function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps): Promise<string> {
-  return lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
+/** False if the output under this name may be that of a former resource. */
+async function isOwnOutput(instance: string, deps: DaemonDeps): Promise<boolean> {
+  const createdEpochMs = deps.createdEpochMs?.(instance);
+  return createdEpochMs === undefined || (await ownsOutput(deps.outputFolder, instance, createdEpochMs));
+}
+
+/** Whether the instance was started and not stopped. It may still be a former resource with this id then. */
+function isStarted(instance: string, { states }: DaemonDeps): boolean {
+  const state = states.of(instance);
+  const known = readRecord(state);
+  return state.get(STARTED_KEY) !== undefined || (known !== undefined && "identity" in known && lives(known.identity));
+}
+
+async function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps): Promise<string> {
+  if (!(await resultWithin(QUOTE_TIMEOUT_MS, isOwnOutput(instance, deps)))) return "";
+  return await lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
 }
 
 /** Describes the end of a daemon. `exit` says how it has ended, and `ended` adds its last output. */
@@ -225,11 +246,16 @@ async function currentLogFile(instance: string, deps: DaemonDeps) {
 function outputOf(deps: DaemonDeps): DaemonOutput {
   return {
     async read(instance, request) {
+      // This check comes first: after a claim, the files of the former resource are gone.
+      const isOwn = await isOwnOutput(instance, deps);
       const { logFile, isRunning } = await currentLogFile(instance, deps);
+      if (!isOwn) return isRunning ? { problem: FORMER_DAEMON } : undefined;
+
       return await readPage(instance, logFile, { ...request, holdsPartialLine: request.holdsPartialLine && isRunning });
     },
     async readAgentLines(instance, request) {
-      if (!(await currentLogFile(instance, deps)).logFile.named) return undefined;
+      if (!(await isOwnOutput(instance, deps)) || !(await currentLogFile(instance, deps)).logFile.named)
+        return undefined;
 
       // The file may also have the output of a start without `logFile`.
       const page = await readPage(instance, managedLogFile(deps.outputFolder, instance), request);
@@ -342,6 +368,8 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   const outputs = new OutputGuard();
   const appender = new OutputAppender(outputFolder);
   const has = (instance: string): boolean => readRecord(states.of(instance)) !== undefined;
+  const append = (instance: string, text: string): void =>
+    appender.append(instance, text, isStarted(instance, deps) ? undefined : deps.createdEpochMs?.(instance));
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
     if (known !== undefined) outputs.guard(instance, logFileOf(known, instance, deps));
@@ -358,6 +386,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   ): Promise<ProcessIdentity> => {
     const { instance, signal, redact } = call;
     const state = states.of(instance);
+    await unlessAborted(appender.claimed(instance), signal);
     await appender.flush(instance);
     const before = await adopt(instance, deps, exits, redact);
     signal.throwIfAborted();
@@ -430,9 +459,11 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       return redact && (await describe(instance, deps, exits, redact, reason));
     },
     output: outputOf(deps),
-    agentLog: new AgentLog((instance, text) => appender.append(instance, text)),
+    agentLog: new AgentLog(append),
+    claimOutput: (instance) => append(instance, ""),
     flushAgentLog: () => appender.flush(),
-    expireOutput: (isConfigured) => expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance)),
+    expireOutput: (isConfigured) =>
+      expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance) || isStarted(instance, deps)),
     async stopAll(signal) {
       await Promise.all(states.instances().map((instance) => stop(instance, {}, signal)));
     },

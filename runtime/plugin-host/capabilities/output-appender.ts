@@ -3,7 +3,7 @@
 
 import { withResolvers } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
-import { appendOutput } from "./output-directory.ts";
+import { appendOutput, claimOutput } from "./output-directory.ts";
 
 /** The most text that may wait to be written, for all instances together. */
 const MAX_PENDING_CHARACTERS = 1024 * 1024;
@@ -11,7 +11,8 @@ const MAX_PENDING_CHARACTERS = 1024 * 1024;
 const MAX_WAIT_MS = 50;
 
 interface Batch {
-  text: string;
+  /** Each part may begin with a claim of the file. */
+  readonly parts: { readonly createdEpochMs: number | undefined; text: string }[];
   readonly queuedMs: number;
   readonly written: ReturnType<typeof withResolvers<void>>;
 }
@@ -27,12 +28,15 @@ export class OutputAppender {
     this.#directory = directory;
   }
 
-  append(instance: string, text: string): void {
+  /** With `createdEpochMs`, the file is first claimed for the resource that was created then. */
+  append(instance: string, text: string, createdEpochMs?: number): void {
     if (this.#pendingCharacters + text.length > MAX_PENDING_CHARACTERS) return;
     this.#pendingCharacters += text.length;
 
-    const batch = this.#queued.get(instance) ?? { text: "", queuedMs: performance.now(), written: withResolvers() };
-    batch.text += text;
+    const batch = this.#queued.get(instance) ?? { parts: [], queuedMs: performance.now(), written: withResolvers() };
+    const last = batch.parts.at(-1);
+    if (last !== undefined && last.createdEpochMs === createdEpochMs) last.text += text;
+    else batch.parts.push({ createdEpochMs, text });
     this.#queued.set(instance, batch);
     if (this.#writing === undefined) void this.#drain();
   }
@@ -51,12 +55,26 @@ export class OutputAppender {
     if (last !== undefined && leftMs > 0) await resultWithin(leftMs, last.written.promise);
   }
 
+  /** Resolves when no claim of the instance's file is pending. Never settles while the disk hangs. */
+  async claimed(instance: string): Promise<void> {
+    const batches = [
+      this.#queued.get(instance),
+      this.#writing?.instance === instance ? this.#writing.batch : undefined,
+    ];
+    const last = batches.find((batch) => batch?.parts.some(({ createdEpochMs }) => createdEpochMs !== undefined));
+    await last?.written.promise;
+  }
+
   async #drain(): Promise<void> {
     for (const [instance, batch] of this.#queued) {
       this.#queued.delete(instance);
       this.#writing = { instance, batch };
-      await appendOutput(this.#directory, instance, batch.text).catch(() => undefined);
-      this.#pendingCharacters -= batch.text.length;
+      for (const { createdEpochMs, text } of batch.parts) {
+        if (createdEpochMs !== undefined)
+          await claimOutput(this.#directory, instance, createdEpochMs).catch(() => undefined);
+        if (text !== "") await appendOutput(this.#directory, instance, text).catch(() => undefined);
+        this.#pendingCharacters -= text.length;
+      }
       batch.written.resolve();
     }
     this.#writing = undefined;

@@ -39,6 +39,10 @@ const KEEP_SUFFIX = ".keep";
  */
 const POINTER_SUFFIX = ".named";
 const MAX_POINTER_BYTES = 32_768;
+/** The suffix of a file that says whose output it is. It has the time at which that resource got its id. */
+const OWNER_SUFFIX = ".created";
+const MAX_OWNER_BYTES = 32;
+const OVERWRITING = constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
 
 const pointerSchema = Type.Object({ path: Type.String(), file: Type.String() });
 
@@ -48,6 +52,27 @@ export function managedOutput(directory: string, instance: string): string {
 
 function pointerOf(directory: string, instance: string): string {
   return join(directory, `${instanceFileName(instance)}${POINTER_SUFFIX}`);
+}
+
+function ownerFileOf(directory: string, instance: string): string {
+  return join(directory, `${instanceFileName(instance)}${OWNER_SUFFIX}`);
+}
+
+/** Whether the output under this name is that of the resource which was created at this time. */
+export async function ownsOutput(directory: string, instance: string, createdEpochMs: number): Promise<boolean> {
+  const path = ownerFileOf(directory, instance);
+  const content = ownFacts(path) && (await fileCall("readHead", path, MAX_OWNER_BYTES).catch(ignoreSystemError));
+  return content?.bytes.toString() === `${createdEpochMs}`;
+}
+
+/** Gives the name to the resource which was created at this time, and deletes the output of a former one. */
+export async function claimOutput(directory: string, instance: string, createdEpochMs: number): Promise<void> {
+  if (await ownsOutput(directory, instance, createdEpochMs)) return;
+
+  await createDirectory(directory);
+  for (const path of [managedOutput(directory, instance), pointerOf(directory, instance)])
+    if (ownFacts(path) !== undefined) await fileCall("unlink", path);
+  await fileCall("write", ownerFileOf(directory, instance), Buffer.from(`${createdEpochMs}`), OVERWRITING);
 }
 
 /** The log file that the host manages. It has the agent's lines, even if the service writes to another file. */
@@ -100,8 +125,7 @@ async function openNamed(directory: string, instance: string, path: string): Pro
   const output = await openOutput(path);
 
   const pointer = Buffer.from(JSON.stringify({ path, file: output.identity }));
-  const flags = constants.O_CREAT | constants.O_TRUNC | constants.O_NOFOLLOW;
-  await fileCall("write", pointerOf(directory, instance), pointer, flags).catch(ignoreSystemError);
+  await fileCall("write", pointerOf(directory, instance), pointer, OVERWRITING).catch(ignoreSystemError);
   return output;
 }
 
@@ -131,7 +155,7 @@ export async function prepareOutput(
 }
 
 function instanceOf(name: string): string | undefined {
-  const suffix = [SUFFIX, POINTER_SUFFIX].find((one) => name.endsWith(one));
+  const suffix = [SUFFIX, POINTER_SUFFIX, OWNER_SUFFIX].find((one) => name.endsWith(one));
   return tryOrUndefined(() => suffix && decodeURIComponent(name.slice(0, -suffix.length)));
 }
 
@@ -146,6 +170,9 @@ export async function expireOutput(directory: string, isInUse: (instance: string
   for (const { name, type } of entries) {
     const instance = instanceOf(name);
     if (type !== "file" || instance === undefined || names.has(`${name}${KEEP_SUFFIX}`)) continue;
+    // Output without its owner would be hidden, so the owner goes last.
+    const hasOutput = [SUFFIX, POINTER_SUFFIX].some((suffix) => names.has(`${instanceFileName(instance)}${suffix}`));
+    if (name.endsWith(OWNER_SUFFIX) && hasOutput) continue;
 
     const path = join(directory, name);
     const facts = await visibleFacts(path).catch(() => undefined);

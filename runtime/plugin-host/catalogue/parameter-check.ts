@@ -2,9 +2,10 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
+import { BLOT, embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
 import type { Diagnostic, Diagnostics, Place } from "../../model/validate/diagnostic.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
+import { isCommandLineName } from "../../model/values/command-lines.ts";
 
 /** State of one configuration check. */
 export interface CheckState {
@@ -70,8 +71,9 @@ export async function checkParameters(
         }
 
         if (embedsSecretReference(value)) problems.add("warning", "embedded-reference", where, embeddedText(name));
-        // Only each node can resolve a reference to a secret.
-        const complaint = isSecretReference(value) ? undefined : complaintAbout(name, value);
+        // Only each node can resolve a reference to a secret, and a read-only user does not know a command line.
+        const isHidden = value === BLOT && isCommandLineName(name);
+        const complaint = isHidden || isSecretReference(value) ? undefined : complaintAbout(name, value);
         if (complaint !== undefined) problems.add(severity, "invalid-parameter", where, `The ${complaint}.`);
       }
     }

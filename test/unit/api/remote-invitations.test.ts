@@ -50,7 +50,13 @@ test("a node that has stopped or was fenced loses its key", async () => {
 
 test("a client cannot declare an unseen node fenced", () => {
   const request = { id: "forged", who: "test", why: "test", edits: [] };
-  const change = { request, from: 1, previous: cibOf(undefined), next: cibOf(`${DOWN} node_fenced="1700000000"`) };
+  const change = {
+    request,
+    from: 1,
+    previous: cibOf(undefined),
+    next: cibOf(`${DOWN} node_fenced="1700000000"`),
+    epochMs: 1,
+  };
   const result = guardChange({ nodes: [] }, change);
   assert.equal("code" in result && result.code, "protected");
 });

@@ -30,7 +30,7 @@ function changed(previous: Element, result: EditResult): Element {
   const edited = applyEdits(previous, result.edits);
   assert.ok(edited.ok);
   const request = { id: "id", edits: result.edits, who: "test", why: "" };
-  const admitted = guardChange({ nodes: [] }, { request, from: 1, previous, next: edited.cib });
+  const admitted = guardChange({ nodes: [] }, { request, from: 1, previous, next: edited.cib, epochMs: 1 });
   assert.ok(!("code" in admitted), JSON.stringify(admitted));
   return admitted;
 }

@@ -56,7 +56,7 @@ function after(previous: Element, edits: readonly CibEdit[], { id = "id", why = 
   const next = applyEdits(previous, edits);
   assert.ok(next.ok);
   const request = { id, who: "test", why, edits };
-  const guarded = guardChange({ nodes: NODES }, { request, from, previous, next: next.cib });
+  const guarded = guardChange({ nodes: NODES }, { request, from, previous, next: next.cib, epochMs: 1 });
   return "code" in guarded ? guarded.code : records(guarded);
 }
 
@@ -87,7 +87,11 @@ describe("a configuration that replaces the running one", () => {
 
   it("sets the plugin lock of an empty cluster", () => {
     const file = cibOf(pair(LOCK, "a") + pair("systole-voters", "7:1"), "");
-    assert.deepEqual(after(cibOf("", "", ""), replaceWith(file)), [`${LOCK}=a`, "systole-never-run-0-0=web"]);
+    assert.deepEqual(after(cibOf("", "", ""), replaceWith(file)), [
+      `${LOCK}=a`,
+      "systole-never-run-0-0=web",
+      "systole-created-1-0=web",
+    ]);
   });
 });
 

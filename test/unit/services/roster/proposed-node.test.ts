@@ -22,7 +22,10 @@ test("a client's change does not list it, which would have it fenced as unseen",
   const after = applyEdits(before.cib, edits);
   assert.ok(after.ok);
   const request = { id: "c", edits, who: "test", why: "" };
-  const guarded = guardChange({ nodes: list(1, 2, 3) }, { request, from: 1, previous: before.cib, next: after.cib });
+  const guarded = guardChange(
+    { nodes: list(1, 2, 3) },
+    { request, from: 1, previous: before.cib, next: after.cib, epochMs: 1 },
+  );
   assert.ok("children" in guarded);
   const listed = childNamed(childNamed(guarded, "configuration"), "nodes")?.children ?? [];
   assert.deepEqual(
