@@ -16,7 +16,7 @@ import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
 import { agentMarkOf } from "../../model/plugins/agent-lines.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { resultWithin, unlessAborted } from "../../os/deadline.ts";
+import { resultWithin } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
 import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
@@ -360,6 +360,20 @@ async function launch(
   }
 }
 
+/** A write claims the file for the configured resource, unless what runs under the id may be a former one. */
+function writersOf(
+  appender: OutputAppender,
+  deps: DaemonDeps,
+): Pick<Daemons, "agentLog" | "claimOutput" | "flushAgentLog"> {
+  const append = (instance: string, text: string): void =>
+    appender.append(instance, text, isStarted(instance, deps) ? undefined : deps.createdEpochMs?.(instance));
+  return {
+    agentLog: new AgentLog(append),
+    claimOutput: (instance) => append(instance, ""),
+    flushAgentLog: () => appender.flush(),
+  };
+}
+
 export function openDaemons(deps: DaemonDeps): Daemons {
   const { states, outputFolder } = deps;
   const exits: Exits = new Map();
@@ -368,8 +382,6 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   const outputs = new OutputGuard();
   const appender = new OutputAppender(outputFolder);
   const has = (instance: string): boolean => readRecord(states.of(instance)) !== undefined;
-  const append = (instance: string, text: string): void =>
-    appender.append(instance, text, isStarted(instance, deps) ? undefined : deps.createdEpochMs?.(instance));
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
     if (known !== undefined) outputs.guard(instance, logFileOf(known, instance, deps));
@@ -386,8 +398,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   ): Promise<ProcessIdentity> => {
     const { instance, signal, redact } = call;
     const state = states.of(instance);
-    await unlessAborted(appender.claimed(instance), signal);
-    await appender.flush(instance);
+    await appender.settle(instance, signal);
     const before = await adopt(instance, deps, exits, redact);
     signal.throwIfAborted();
     if (before.identity !== undefined) return before.identity;
@@ -459,9 +470,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       return redact && (await describe(instance, deps, exits, redact, reason));
     },
     output: outputOf(deps),
-    agentLog: new AgentLog(append),
-    claimOutput: (instance) => append(instance, ""),
-    flushAgentLog: () => appender.flush(),
+    ...writersOf(appender, deps),
     expireOutput: (isConfigured) =>
       expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance) || isStarted(instance, deps)),
     async stopAll(signal) {

@@ -2,7 +2,7 @@
 // so a disk that hangs holds one thread. What cannot be written is dropped.
 
 import { withResolvers } from "../../os/concurrency.ts";
-import { resultWithin } from "../../os/deadline.ts";
+import { resultWithin, unlessAborted } from "../../os/deadline.ts";
 import { appendOutput, claimOutput } from "./output-directory.ts";
 
 /** The most text that may wait to be written, for all instances together. */
@@ -55,14 +55,15 @@ export class OutputAppender {
     if (last !== undefined && leftMs > 0) await resultWithin(leftMs, last.written.promise);
   }
 
-  /** Resolves when no claim of the instance's file is pending. Never settles while the disk hangs. */
-  async claimed(instance: string): Promise<void> {
+  /** Like `flush`, but waits for a pending claim of the instance's file until the signal aborts. */
+  async settle(instance: string, signal: AbortSignal): Promise<void> {
     const batches = [
       this.#queued.get(instance),
       this.#writing?.instance === instance ? this.#writing.batch : undefined,
     ];
     const last = batches.find((batch) => batch?.parts.some(({ createdEpochMs }) => createdEpochMs !== undefined));
-    await last?.written.promise;
+    if (last !== undefined) await unlessAborted(last.written.promise, signal);
+    await this.flush(instance);
   }
 
   async #drain(): Promise<void> {
