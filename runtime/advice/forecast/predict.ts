@@ -11,6 +11,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { withMembers } from "../../model/status/kinds.ts";
@@ -23,7 +24,6 @@ import { type InstanceExplanation, mergedReasons, type Reason, scheduleCluster }
 import { readCluster } from "../../services/scheduler/read.ts";
 import { Comparisons, fileFaults, isEqual, LATE_RENEWAL } from "../standbys/comparisons.ts";
 import { evidenceOf, type FailedDrill, failedDrills } from "../standbys/evidence.ts";
-import { LocalData } from "../standbys/local-data.ts";
 import { restartFaults } from "../standbys/restarts.ts";
 import {
   isStalledBy,

@@ -13,6 +13,7 @@ import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
+import { cached, LocalData } from "../../model/records/preflight/local-data.ts";
 import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
 import {
@@ -29,7 +30,6 @@ import type { Steps } from "../../model/steps.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";
 import { compareIdentities } from "./identity-differences.ts";
-import { cached, LocalData } from "./local-data.ts";
 
 const COMPARE_PATHS = "compare-paths";
 export const COMPARE_ACCEPT = "compare-accept";

@@ -4,9 +4,9 @@
 // Another uid or file system is a fault, which may break a failover, if data that moves with the service depends on it.
 // Another image or group is only a difference. `limits` say what could not be compared.
 
+import type { StorageUse } from "../../model/records/preflight/local-data.ts";
 import type { NamedIdentity } from "../../model/records/preflight/survey.ts";
 import type { FileDifference, FileList } from "./file-differences.ts";
-import type { StorageUse } from "./local-data.ts";
 
 export interface IdentityComparison {
   /** The number of images and devices that both nodes have identified. */

@@ -6,11 +6,11 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes } from "../../model/edits/plan.ts";
+import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { isOnOneNode } from "../../model/records/preflight/targets.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import type { Fault } from "../../model/status/readiness-schema.ts";
 import { Comparisons, fileFaults } from "./comparisons.ts";
-import { LocalData } from "./local-data.ts";
 import { restartFaults } from "./restarts.ts";
 
 /**

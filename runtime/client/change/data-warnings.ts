@@ -73,7 +73,7 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
   if (nodes.length === 0) return [];
 
   // Imported on demand, because the module's schemas are slow to load.
-  const { LocalData } = await import("../../advice/standbys/local-data.ts");
+  const { LocalData } = await import("../../model/records/preflight/local-data.ts");
   const surveysOn = new Map(nodes.map(({ node, surveys }) => [node, surveys]));
   const data = new LocalData(
     after,

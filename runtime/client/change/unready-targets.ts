@@ -41,7 +41,7 @@ function arrivals(snapshot: Snapshot, id: string): { part: string; node: string;
 async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
   if (!nodes.some((node) => hasSurveys(after, node))) return undefined;
 
-  const { LocalData } = await import("../../advice/standbys/local-data.ts");
+  const { LocalData } = await import("../../model/records/preflight/local-data.ts");
   const data = new LocalData(after, momentNow());
   return runToCompletion(data.faults(nodes, 1)).length > 0 ? data : undefined;
 }

@@ -3,7 +3,6 @@
 
 import { blocks, problemLine } from "../../advice/problem.ts";
 import { knownFaults } from "../../advice/standbys/known-faults.ts";
-import { LocalData } from "../../advice/standbys/local-data.ts";
 import { faultProblem } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -12,6 +11,7 @@ import { partnersOf, prerequisitesOf } from "../../model/dependencies.ts";
 import { activeHosts, expiryAt, hostOf, moveConstraint, moveConstraints, soleHost } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { patchRecordOf } from "../../model/records/patch-turn.ts";
+import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
 import { isConnection } from "../../model/status/kinds.ts";
 import { moveLeftover } from "../../model/status/left-behind.ts";

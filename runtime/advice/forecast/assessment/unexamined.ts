@@ -13,6 +13,7 @@ import { baseId, type ConfiguredResource, isDisabled } from "../../../model/cib/
 import { findNodeState } from "../../../model/cib/status-section.ts";
 import { commandLine } from "../../../model/command-line.ts";
 import { leasedResources } from "../../../model/records/planned-work.ts";
+import { cached, LocalData } from "../../../model/records/preflight/local-data.ts";
 import { presencesIn, targetsOn } from "../../../model/records/preflight/targets.ts";
 import { isChecked, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
 import { recordsIn } from "../../../model/records/proofs.ts";
@@ -24,7 +25,6 @@ import { serves } from "../../../services/fencer/devices.ts";
 import { levelsFor } from "../../../services/fencer/fence.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { Comparisons } from "../../standbys/comparisons.ts";
-import { cached, LocalData } from "../../standbys/local-data.ts";
 import { vetoesIn } from "../../standbys/vetoes.ts";
 import type { FAULTS } from "../../table/failover.ts";
 import { isAwayAsPlanned } from "../causes.ts";

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
-import { LocalData } from "../../../../runtime/advice/standbys/local-data.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
+import { LocalData } from "../../../../runtime/model/records/preflight/local-data.ts";
 import type {
   DataLocation,
   Survey,

@@ -3,36 +3,22 @@
 // docs/reference/service-path-rules.md.
 
 import { Check } from "typebox/schema";
-import type { Element } from "../../kernel/cib/element.ts";
-import { groupBy } from "../../kernel/objects.ts";
-import { configurationAt } from "../../model/cib/configuration.ts";
-import type { Moment } from "../../model/cib/moment.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { agentOf, baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
-import { findNodeState } from "../../model/cib/status-section.ts";
-import { commandLine } from "../../model/command-line.ts";
-import { prerequisitesOf } from "../../model/dependencies.ts";
-import { traitsOf } from "../../model/plugins/traits.ts";
-import { isAnyWithin, mountPointsOf } from "../../model/records/preflight/suppliers.ts";
-import { type DataLocation, type Survey, surveySchema } from "../../model/records/preflight/survey.ts";
-import {
-  declaredPaths,
-  hasMovingData,
-  isOnOneNode,
-  isPromotable,
-  presencesIn,
-  runnableOn,
-} from "../../model/records/preflight/targets.ts";
-import {
-  definitionOn,
-  hasSurveys,
-  isChecked,
-  preflightOf,
-  primitivesById,
-  recordedSurvey,
-} from "../../model/records/preflight.ts";
-import type { Steps } from "../../model/steps.ts";
-import { abridged, plural } from "../../model/values/wording.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { groupBy } from "../../../kernel/objects.ts";
+import { configurationAt } from "../../cib/configuration.ts";
+import type { Moment } from "../../cib/moment.ts";
+import { remoteNodes } from "../../cib/remote-nodes.ts";
+import { agentOf, baseId, type ConfiguredResource } from "../../cib/resources.ts";
+import { findNodeState } from "../../cib/status-section.ts";
+import { commandLine } from "../../command-line.ts";
+import { prerequisitesOf } from "../../dependencies.ts";
+import { traitsOf } from "../../plugins/traits.ts";
+import type { Steps } from "../../steps.ts";
+import { abridged, plural } from "../../values/wording.ts";
+import { definitionOn, hasSurveys, isChecked, preflightOf, primitivesById, recordedSurvey } from "../preflight.ts";
+import { isAnyWithin, mountPointsOf } from "./suppliers.ts";
+import { type DataLocation, type Survey, surveySchema } from "./survey.ts";
+import { declaredPaths, hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "./targets.ts";
 
 const LOCAL_PATHS = "local-paths";
 /** The most paths that one message names. The others are named when these are dealt with. */
