@@ -77,4 +77,7 @@ export const FEATURES = {
   logLevel: 8,
   /** `reload` in a request to an agent. */
   requestedReloads: 8,
+
+  /** A coordinator maintains and obeys the records that bind a service to its data. */
+  dataBindings: 9,
 } as const;

@@ -122,6 +122,7 @@ export class Components {
       schedule,
       plansInBackground: config.plansInBackground,
       hasIdleAgents: config.hasIdleAgents,
+      hasSurveys: config.hasSurveys,
       storedLog: () => this.kernel.stored,
       md5Hex,
       digest,

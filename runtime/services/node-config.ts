@@ -24,6 +24,8 @@ export interface NodeMachineConfig {
   readonly plansInBackground?: (cib: Element) => boolean;
   /** Enables the effect `wake-agents`, which prepares a member's agents before resources move there. */
   readonly hasIdleAgents?: boolean;
+  /** The host publishes surveys, in which the node lists the data of services. */
+  readonly hasSurveys?: boolean;
   readonly voters?: WantedVoters;
   readonly md5Hex: (text: string) => string;
   /** The cluster's name, for alerts. */

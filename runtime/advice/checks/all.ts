@@ -15,6 +15,7 @@ import { FENCE_RISKS, FENCING } from "../table/fencing.ts";
 import { faultProblem, isKeyOf, problem } from "../table.ts";
 import { diagnosticProblems } from "./configuration/diagnostics.ts";
 import { harmlessSettings } from "./configuration/unused.ts";
+import { comingBindings } from "./data-bindings.ts";
 import { differenceProblems, unprovenServices } from "./evidence.ts";
 import { deviceProblems, fencingRisks } from "./fencing.ts";
 import { type MachineAnswers, machineProblems } from "./machines.ts";
@@ -55,6 +56,7 @@ export function problemsIn({ report, status, machines, devices = [], diagnostics
     deviceProblems(status, devices),
     diagnosticProblems(report.cib, diagnostics),
     fencingRisks(report),
+    comingBindings(report, moment),
     differenceProblems(status.readiness?.evidence?.differences ?? []),
     mayDrill ? unprovenServices(report.cib, status, moment) : [],
   );

@@ -196,7 +196,7 @@ function isExplained({ quorum, fencing, effects }: NodeLoss, ofQuorum: readonly 
   if (fencing.code === "device-failing" || (quorum.code !== "kept" && ofQuorum.length > 0)) return true;
 
   const reasons = effects.filter(isFailure).flatMap(({ reasons }) => reasons);
-  return reasons.some(({ code }) => code === "preflight" || OUTAGE_FAULTS.has(code));
+  return reasons.some(({ code }) => code === "preflight" || code === "local-data" || OUTAGE_FAULTS.has(code));
 }
 
 /** Losses with the same outcome share a fault, which is about the first of them. */

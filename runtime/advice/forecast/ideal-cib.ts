@@ -12,6 +12,7 @@ import {
 } from "../../formats/simulate/status-edit.ts";
 import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
+import { BINDING_PREFIX } from "../../model/records/data-bindings.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
 import { moveLeftover } from "../../model/status/left-behind.ts";
 import { parseScore } from "../../model/values/score.ts";
@@ -55,12 +56,13 @@ export function withoutDefects(cib: Element, cluster: Cluster): Element {
   };
   const isBan = ({ attributes: { score = "0" } }: Element): boolean => (parseScore(score, properties.colors) ?? 0) < 0;
 
-  // Drops failed histories, attributes that repel services, and colocations by a measured attribute.
+  // Drops failed histories, attributes that repel services, data bindings, and colocations by a measured attribute.
   const repaired = (part: Element): Element[] => {
     const { name, attributes, children } = part;
     if (name === "lrm_resource") return healthy.has(part) ? [part] : [];
     if (name === "transient_attributes")
       return [withoutPairs(part, (pair) => DEFECT_ATTRIBUTES.some((prefix) => pair.startsWith(prefix)))];
+    if (name === "crm_config") return [withoutPairs(part, (pair) => pair.startsWith(BINDING_PREFIX))];
     if (name === "rsc_colocation") return isConfigured(attributes["node-attribute"] ?? "#uname") ? [part] : [];
     if (name === "resources") return [part];
     if (name !== "rsc_location") return [withChildren(part, children.flatMap(repaired))];

@@ -7,6 +7,7 @@ import type { ClusterStatus } from "../../model/status/schema.ts";
 import { momentOfStatus, type StatusExtras, statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
 import { settingProblems } from "../checks/configuration/settings.ts";
+import { waitingForData } from "../checks/data-bindings.ts";
 import { diskProblems } from "../checks/nodes.ts";
 import { strayProblems } from "../checks/strays.ts";
 import { workProblems } from "../checks/work.ts";
@@ -20,9 +21,15 @@ export function* examinedStatus(
   extras: StatusExtras,
   ofNode: readonly Problem[] = [],
 ): Steps<ClusterStatus> {
-  const ofSettings = yield* settingProblems(cib, momentOfStatus(cib, extras), extras.plugins);
+  const moment = momentOfStatus(cib, extras);
+  const ofSettings = yield* settingProblems(cib, moment, extras.plugins);
   const status = yield* statusSteps(cib, quorumState, extras);
-  const ofState = [...strayProblems(cib, status), ...workProblems(cib, status), ...ofNode];
+  const ofState = [
+    ...waitingForData(cib, status, moment),
+    ...strayProblems(cib, status),
+    ...workProblems(cib, status),
+    ...ofNode,
+  ];
 
   return {
     ...status,

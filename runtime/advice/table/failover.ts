@@ -22,7 +22,10 @@ const row = (meaning: string) => ({ severity: "warning", family: "failover-at-ri
 export const FAULTS = {
   preflight: { ...row("A service would fail to start on a node that may run it."), blocks: ["patch", "drill"] },
   restart: { ...row("A running service would not start again."), blocks: ["patch", "drill"] },
-  "local-data": { ...row("A service would lack its data on a node that may run it."), blocks: ["patch", "drill"] },
+  "local-data": {
+    ...row("A service cannot fail over to a node, because that lacks its data."),
+    blocks: ["patch", "drill"],
+  },
   "mount-not-tied": { ...row("The data is on a file system that does not move with it."), blocks: ["patch", "drill"] },
   "missing-file": { ...row("A node lacks a file that a service needs."), blocks: ["patch", "drill"] },
   "data-owner": {

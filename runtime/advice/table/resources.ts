@@ -259,6 +259,30 @@ export const RESOURCES = {
       resource,
     }),
   },
+  "waits-for-data": {
+    severity: "warning",
+    isTransient: true,
+    meaning: "A service does not run, and starts only on the node that has its data.",
+    describe: (resource: string, node: string, binding: string, fix: string) => ({
+      ...withFix(`${resource} ${binding}`, fix),
+      command: commandLine("resource", "why", resource),
+      resource,
+      node,
+    }),
+  },
+  "will-stay-with-data": {
+    severity: "advice",
+    concernsUpgrade: true,
+    meaning: "Once all nodes are upgraded, a service with local data no longer fails over.",
+    describe: (resource: string, node: string, paths: string) => ({
+      ...withFix(
+        `After the upgrade, ${resource} starts only on ${node}, which has its data (${paths})`,
+        "Put the data on shared or replicated storage, or list it in the meta attribute local-paths if it need not move.",
+      ),
+      resource,
+      node,
+    }),
+  },
   "shutdown-lock": {
     severity: "warning",
     meaning: "Services wait for a stopped node, because of `shutdown-lock`.",

@@ -3,10 +3,12 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { activeHosts, clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { activeHosts, clearEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { dataMoveEdits } from "../../model/edits/move-data.ts";
 import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Drill, DrillOptions } from "../drill/types.ts";
@@ -23,12 +25,15 @@ export interface MoveOptions {
   readonly promoted?: boolean;
   /** How long the constraint lasts: `30min`, `PT1H`. Default: until it is cleared. */
   readonly lifetime?: string;
+  /** Moves a service to a node that lacks its data. The data stays on the old node. */
+  readonly acceptLoss?: boolean;
 }
 
 export function moveResource(session: Session, id: string, { lifetime, ...target }: MoveOptions = {}): Change {
   const until = lifetime === undefined ? undefined : endOfLifetime(lifetime);
   return new Change(session, {
-    edit: (cib) => refusedInBundle(cib, id, target.to) ?? moveEdits(cib, id, { ...target, ...given({ until }) }),
+    edit: (cib) =>
+      refusedInBundle(cib, id, target.to) ?? dataMoveEdits(cib, id, { ...target, ...given({ until }) }, momentNow()),
     goal: (cib) => moveGoal(cib, id, target),
     rechecksTargets: true,
   });
@@ -84,7 +89,7 @@ export const moveOperations = ({ checked, optional, text, texts, integer, flag, 
     moveResource,
     "move(id, options)",
     text,
-    optional(strict({ to: text, from: text, promoted: flag, lifetime: text })),
+    optional(strict({ to: text, from: text, promoted: flag, lifetime: text, acceptLoss: flag })),
   ),
   drill: checked(
     drill,

@@ -10,6 +10,7 @@ import { configSection, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "
 import { commandLine } from "../command-line.ts";
 import { isAgentName, isAgentWritten, PROMOTION_SCORE } from "../records/agent-written.ts";
 import { holdOf } from "../records/cluster-stop.ts";
+import { movedBindingEdits } from "../records/data-bindings.ts";
 import { isDrbdFence } from "../records/drbd/fences.ts";
 import { movedProofEdits } from "../records/proofs.ts";
 import { recordProperty, sharedRecord } from "../records/shared-record.ts";
@@ -45,9 +46,9 @@ export function renameResourceEdits(cib: Element, id: string, to: string): EditR
   const implied = (one: string) => (implicitResource(cib, one)?.bundle === from ? to + one.slice(from.length) : one);
   const next = renamed(configurationOf(cib), { id: (one) => (one === from ? to : implied(one)), node: implied });
   // The results of drills (records/proofs.ts) rest on the primitives, so they survive the rename of a group or clone.
-  const proofs = runsUnderId(place.element) ? [] : movedProofEdits(cib, from, to);
+  const records = runsUnderId(place.element) ? movedBindingEdits(cib, from, to) : movedProofEdits(cib, from, to);
 
-  const edits = [{ edit: "replace-configuration", element: next } as const, ...proofs];
+  const edits = [{ edit: "replace-configuration", element: next } as const, ...records];
   return withCautions(plan(edits, `"${from}" is renamed to "${to}".`), mentionWarnings(next, from));
 }
 

@@ -11,6 +11,7 @@ import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
@@ -274,6 +275,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: quorumState.primary,
       runsServices: runsServices(quorumState),
+      bindsData: quorumState.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.dataBindings),
       awaitsTakeover: this.#takeoverGrace.deadlineMs(this.#nowMs) !== undefined && this.#options.fencingEnabled,
       emit: (effect) => this.#emit(effect),
       report: (event) => this.#report(event),

@@ -54,6 +54,8 @@ export interface ControllerConfig {
   readonly plansInBackground?: ((cib: Element) => boolean) | undefined;
   /** Whether the target of a move must first be asked to wake its agents (planning/move-targets.ts). */
   readonly hasIdleAgents?: boolean | undefined;
+  /** Whether the nodes list the data of services, so that a start may wait for that (planning/data-bindings.ts). */
+  readonly hasSurveys?: boolean | undefined;
   /** The stored configuration with its history of changes. */
   readonly storedLog?: () => LogSnapshot;
   readonly md5Hex: (text: string) => string;
@@ -88,6 +90,8 @@ export interface ControllerContext {
   readonly primary: boolean;
   /** Resources may start: the view is primary, or in the unfenced mode. */
   readonly runsServices: boolean;
+  /** Every member would maintain a new data binding if it became the coordinator. */
+  readonly bindsData: boolean;
   /** Another partition may be about to take over the remote nodes. */
   readonly awaitsTakeover: boolean;
   emit(effect: ControllerEffect): void;

@@ -38,6 +38,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "history-outdated": "its operation history is outdated",
   "is-managed": "is-managed is false",
   "join-timeout": "a node did not finish joining in time",
+  "local-data": "the node lacks its data, which is on the node where it last ran",
   location: "a location prefers or avoids the node",
   "location-ban": "a location forbids the node",
   "lower-score": "another node has a better score",

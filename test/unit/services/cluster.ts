@@ -94,6 +94,7 @@ export class Cluster implements PluginWorld {
   beforeEffect: ((id: NodeId, effect: NodeEffect) => boolean) | undefined;
   readonly #queue: { readonly atMs: number; readonly order: number; readonly act: () => void }[] = [];
   readonly #memberCount: number;
+  readonly #hasSurveys: boolean;
   #order = 0;
   #viewNumber = 0;
   readonly #boots = new Map<NodeId, number>();
@@ -102,7 +103,9 @@ export class Cluster implements PluginWorld {
   readonly #tickets = new Map<NodeId, TicketSnapshot>();
   #departures: Departure[] = [];
 
-  constructor(count: number, configuration: string) {
+  /** `hasSurveys`: the test publishes the surveys of the nodes, so that a start may wait for one. */
+  constructor(count: number, configuration: string, hasSurveys = false) {
+    this.#hasSurveys = hasSurveys;
     this.#memberCount = count;
     const document = withConfiguration(configuration, count);
     this.nodes = Array.from({ length: count }, (_, at) => {
@@ -122,6 +125,7 @@ export class Cluster implements PluginWorld {
           return schedule(cib, options);
         },
         plansInBackground: () => this.planMs !== undefined,
+        hasSurveys: this.#hasSurveys,
         observers: machineObservers(),
         md5Hex,
         random: () => 0.5,

@@ -17,8 +17,18 @@ const move = () => import("../../../client/resources/move.ts");
 /** With --json, the result of waiting for a move is the member `there`. */
 const MOVE_VIEW = { settledKey: "there" };
 
-function moveOptions({ promoted, lifetime }: MoveOptions, to: string | undefined, from: string | undefined) {
-  return given({ to, from, promoted, lifetime });
+function moveOptions(
+  { promoted, lifetime, acceptLoss }: MoveOptions,
+  to: string | undefined,
+  from: string | undefined,
+) {
+  return given({ to, from, promoted, lifetime, acceptLoss });
+}
+
+/** Every change takes --accept-loss, but hides it. */
+function showAcceptLoss({ options }: Command): void {
+  for (const option of options.filter(({ long }) => long === "--accept-loss"))
+    option.hideHelp(false).description = "also to a node that lacks its local data, which is left behind";
 }
 
 const withActionFlags = (command: Command): Command =>
@@ -180,6 +190,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--promoted", "of a promotable clone: move its promoted instance")
     .option("--lifetime <duration>", "the lifetime of the move, such as 30min or PT1H")
     .option("--no-wait", "do not wait until the resource has moved")
+    .configure(showAcceptLoss)
     .changes(move, "moveResource", (flags: MoveOptions, id, to) => [id, moveOptions(flags, to, flags.from)], MOVE_VIEW),
   planVerb("ban", "ban a resource from a node: the same as move --from", ["systole resource ban web node2"])
     .argument("<resource>", "its id")

@@ -1,10 +1,10 @@
 // Decides whether a service that moves between two nodes finds its data. It uses their surveys, in which each node
-// lists the service's data paths and the storage that they lie on. Commands and the readiness assessment share it. See
-// docs/reference/service-path-rules.md.
+// lists the service's data paths and the storage that they lie on. The data bindings, commands and the readiness
+// assessment share it. See docs/reference/service-path-rules.md.
 
 import { Check } from "typebox/schema";
 import type { Element } from "../../../kernel/cib/element.ts";
-import { groupBy } from "../../../kernel/objects.ts";
+import { groupBy, isRecord, memoize } from "../../../kernel/objects.ts";
 import { configurationAt } from "../../cib/configuration.ts";
 import type { Moment } from "../../cib/moment.ts";
 import { remoteNodes } from "../../cib/remote-nodes.ts";
@@ -45,6 +45,12 @@ export interface StorageUse {
  * value: that file system would bring it along, but no constraint ties the service to it.
  */
 type Reach = DataLocation["storage"] | "moves" | ConfiguredResource;
+
+export type JudgedPath = DataLocation & { readonly reach: Reach };
+type DataPath = Pick<DataLocation, "path" | "realPath">;
+
+/** Cached, because the coordinator reads each survey many times. */
+const validated = memoize((survey: object): Survey[] => (Check(surveySchema, survey) ? [survey] : []));
 
 export function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
   const values = new Map<string, Value>();
@@ -146,12 +152,8 @@ export class LocalData {
 
     const data = this.surveyOf(resource, source)?.data ?? [];
     const others = this.surveyOf(resource, target)?.data ?? [];
-    const moving = data.filter((location) => {
-      const { path, realPath = path } = location;
-      if (isAnyWithin([path, realPath], declaredPaths(resource, LOCAL_PATHS))) return false;
-      const reach = this.#reachOfMove(resource, source, target, location, others);
-      return reach !== "local" && reach !== "unknown";
-    });
+    const judged = this.judge(resource, source, target, data, others);
+    const moving = judged.filter(({ reach }) => reach !== "local" && reach !== "unknown");
 
     const anchors = this.#anchors(resource).filter((anchor) => anchor !== resource);
     const tied = [...this.#mountsOn(source)].filter(([, mounts]) =>
@@ -168,7 +170,20 @@ export class LocalData {
 
   surveyOf(resource: ConfiguredResource, node: string): Survey | undefined {
     const survey = this.#fresh?.(resource.id, node) ?? recordedSurvey(this.#cib, resource, node, this.#moment);
-    return survey !== undefined && Check(surveySchema, survey) ? survey : undefined;
+    return isRecord(survey) ? validated(survey)[0] : undefined;
+  }
+
+  /** The reach of the data paths `here` that `local-paths` does not excuse. `there`: what the target lists. */
+  judge(
+    resource: ConfiguredResource,
+    source: string,
+    target: string,
+    here: Survey["data"],
+    there: Survey["data"],
+  ): JudgedPath[] {
+    return here
+      .filter((location) => !isDeclaredLocal(resource, location))
+      .map((location) => ({ ...location, reach: this.#reachOfMove(resource, source, target, location, there) }));
   }
 
   /** What the resource's agent declares that it provides to others, such as a mount or a device. Else undefined. */
@@ -252,12 +267,7 @@ export class LocalData {
     const there = this.surveyOf(resource, target);
     if ((here ?? there) === undefined || declared.includes("/")) return undefined;
 
-    const judged = (here?.data ?? [])
-      .filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], declared))
-      .map((location) => ({
-        ...location,
-        reach: this.#reachOfMove(resource, source, target, location, there?.data ?? []),
-      }));
+    const judged = this.judge(resource, source, target, here?.data ?? [], there?.data ?? []);
     for (const { path, reach } of judged) {
       if (typeof reach === "string") continue;
       const command = this.#missingTie(resource, reach) ?? "";
@@ -270,9 +280,10 @@ export class LocalData {
       const others = there?.data ?? [];
       const isElsewhere =
         others.length > 0 && !others.some(({ path }) => here?.data.some((used) => used.path === path));
+      const effect = isPromotable(resource) ? "" : `, so it does not fail over from ${source} to ${target}`;
       const cause = isElsewhere
-        ? `${id} uses ${pathList(local)} on ${source}, but ${pathList(others)} on ${target}. Configure the same paths, on shared or replicated storage.`
-        : `${id} would find empty or old data on ${target}, which does not share ${pathList(local)} with ${source}. Put ${plural(local.length, "it", "them")} on shared or replicated storage.`;
+        ? `${id} uses ${pathList(local)} on ${source}, but ${pathList(others)} on ${target}${effect}. Configure the same paths, on shared or replicated storage.`
+        : `${id} would find empty or old data on ${target}, which does not share ${pathList(local)} with ${source}${effect}. Put ${plural(local.length, "it", "them")} on shared or replicated storage.`;
       // No alert is raised before the target has looked.
       const hasLooked = there !== undefined || isChecked(preflightOf(this.#cib, id, target, this.#moment));
       return {
@@ -296,13 +307,17 @@ export class LocalData {
   }
 }
 
-function pathList(locations: readonly DataLocation[]): string {
+export function isDeclaredLocal(resource: ConfiguredResource, { path, realPath = path }: DataPath): boolean {
+  return isAnyWithin([path, realPath], declaredPaths(resource, LOCAL_PATHS));
+}
+
+export function pathList(locations: readonly DataPath[]): string {
   const names = locations.map(({ path, realPath }) => (realPath === undefined ? path : `${path} (${realPath})`));
   return abridged(names, MAX_PATHS);
 }
 
 /** Completes a text that ends with a condition. */
-function withDeclaration(resource: ConfiguredResource, locations: readonly DataLocation[], text: string) {
+export function withDeclaration(resource: ConfiguredResource, locations: readonly DataPath[], text: string) {
   const paths = [...declaredPaths(resource, LOCAL_PATHS), ...locations.slice(0, MAX_PATHS).map(({ path }) => path)];
   const command = commandLine("resource", "update", resource.id, "--meta", `${LOCAL_PATHS}=${paths.join(",")}`);
   return { text: `${text}, run: ${command}`, command };

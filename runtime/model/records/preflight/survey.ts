@@ -8,7 +8,7 @@ const line = Type.String({ maxLength: 4_096, pattern: "^[^\\x00-\\x1f\\x7f-\\x9f
 
 const count = Type.Integer({ minimum: 0 });
 
-const locationSchema = closed({
+export const locationSchema = closed({
   /** As declared, and so comparable between nodes. */
   path: line,
   /** With its links resolved, if that differs. */

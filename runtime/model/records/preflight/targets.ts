@@ -271,6 +271,13 @@ export function hasMovingData(resource: ConfiguredResource, cib: Element): boole
   return !meta || isPromotable(resource) || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1";
 }
 
+/** Whether a survey may find data of the resource that has to move. Only plugins and file systems declare any. */
+export function mayDeclareData(resource: ConfiguredResource, cib: Element): boolean {
+  const agent = agentOf(resource);
+  const declares = agent.startsWith("ocf:systole:") || traitsOf(agent, cib).supplies === "mount";
+  return declares && hasMovingData(resource, cib);
+}
+
 /**
  * The arguments for surveying a resource, or undefined if there is nothing to survey. A file system resource of any
  * agent is surveyed by its traits.
@@ -278,7 +285,7 @@ export function hasMovingData(resource: ConfiguredResource, cib: Element): boole
 export function surveyCall(definition: Definition, cib: Element) {
   const { resource, parameters, traits } = definition;
   const [directory] = mountPointsOf(definition);
-  if (!directory && !(agentOf(resource).startsWith("ocf:systole:") && hasMovingData(resource, cib))) return undefined;
+  if (!directory && !mayDeclareData(resource, cib)) return undefined;
 
   const isReadOnly = parameters.get("options")?.split(",").includes("ro");
   const [device] = isReadOnly ? [] : traitValues(traits, "diskParameter", parameters);

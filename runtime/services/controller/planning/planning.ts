@@ -27,6 +27,7 @@ import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
 import { Corrections } from "./corrections.ts";
+import { DataBindings } from "./data-bindings.ts";
 import { withFormerContainers } from "./former-containers.ts";
 import { LateDisks } from "./late-disks.ts";
 import { withMigrationsCompleted } from "./migrations.ts";
@@ -65,6 +66,7 @@ export class Planning {
   readonly #newResources = new NewResources();
   readonly #corrections = new Corrections();
   readonly #lateDisks = new LateDisks();
+  readonly #bindings = new DataBindings();
   #tookMs = 0;
   #count = 0;
   #followUps = 0;
@@ -106,7 +108,7 @@ export class Planning {
   deadlineMs(nowMs: number): number | undefined {
     const planAt = this.#throttle.reason === undefined ? undefined : (this.#againMs ?? this.#deps.startupUntilMs());
     const deadlines = [this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, this.#newResources.deadlineMs, planAt];
-    return this.#background.deadlineMs ?? earliest(...deadlines);
+    return this.#background.deadlineMs ?? earliest(...deadlines, this.#bindings.deadlineMs);
   }
 
   atOnce(reason: string): void {
@@ -139,6 +141,7 @@ export class Planning {
   }
 
   report(report: Report): void {
+    if (report.type === "operation-result") this.#bindings.resultOf(report.result.operation.resource.id);
     if (this.#background.pending === undefined) this.#deps.onReport(report);
     else this.#background.hold(report);
   }
@@ -157,6 +160,7 @@ export class Planning {
     this.#newResources.clear();
     this.#corrections.clear();
     this.#lateDisks.clear();
+    this.#bindings.clear();
     this.targets = new MoveTargets();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
@@ -204,6 +208,7 @@ export class Planning {
     engine.dropLate(context);
     engine.recordPseudoActions(context);
     if (this.#newResources.isDue(context, this.isIdle)) this.#newResources.reconcile(context, engine.pendingOperations);
+    this.#bindings.reconcile(context, false);
 
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
@@ -221,6 +226,7 @@ export class Planning {
       // True: the cluster is idle.
       if (this.isIdle) this.#corrections.reconcile(context, true);
       if (this.isIdle) this.#lateDisks.reconcile(context);
+      if (this.isIdle) this.#bindings.reconcile(context, true);
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
@@ -233,7 +239,8 @@ export class Planning {
       context,
       ({ id }) => this.#throttle.reason !== undefined || engine.isProbing(id),
     );
-    const isDue = (action: GraphAction): boolean => isWanted(action) && !this.targets.holds(action, context);
+    const isDue = (action: GraphAction): boolean =>
+      isWanted(action) && !this.targets.holds(action, context) && !this.#bindings.holds(action, context);
     // A returning node's probes may wait for its unfencing. The actions before that unfencing must not wait for the
     // probes.
     engine.advance(context, (action) => isDue(action) && (mayStart(action) || engine.delaysUnfencing(action)));
@@ -298,6 +305,7 @@ export class Planning {
     const continuesProbing = [this.#deps.engine.run?.graph, graph].every(hasProbes);
     this.#deps.engine.begin(graph, this.#count, reason, context);
     this.targets.planned(graph, this.transition?.moves ?? [], context);
+    this.#bindings.planned(graph, context);
 
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
     this.#reportProblems(plan.problems, context);

@@ -5,6 +5,7 @@ import { stepOf } from "../../../kernel/cib/version.ts";
 import type { CibPath } from "../../../kernel/messages.ts";
 import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
 import { remoteKeyName } from "../../../model/records/cluster-secrets.ts";
+import { BINDING_PREFIX } from "../../../model/records/data-bindings.ts";
 import { PARAMETERS_PREFIX } from "../../../model/records/renamed-parameters.ts";
 import { CLUSTER_SECRET } from "../../../model/records/safety-state.ts";
 
@@ -23,10 +24,10 @@ const BOOKKEEPING = new Set([
 /** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
 const OWN_PROPERTY = "systole-";
 /**
- * Prefixes of the `systole-` properties on which a plan does depend: the records of agents' parameters, and the keys of
- * remote nodes, without which a guest has no connection.
+ * Prefixes of the `systole-` properties on which a plan does depend: the records of agents' parameters, the data
+ * bindings, and the keys of remote nodes, without which a guest has no connection.
  */
-const PLANNED_WITH = [PARAMETERS_PREFIX, `${CLUSTER_SECRET.name}${remoteKeyName("")}`];
+const PLANNED_WITH = [PARAMETERS_PREFIX, BINDING_PREFIX, `${CLUSTER_SECRET.name}${remoteKeyName("")}`];
 const PROPERTIES = "cluster_property_set";
 
 /**

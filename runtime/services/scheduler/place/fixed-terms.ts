@@ -1,5 +1,5 @@
 // Fixed terms: the scores that do not depend on where other resources are placed. They come from locations, tickets,
-// node health, stickiness, failures and locks. Each party's sheet starts with them.
+// node health, stickiness, failures, locks and data. Each party's sheet starts with them.
 //
 // A party is an instance, or a clone or bundle as a whole. Its sheet is the list of its terms. See "Terms" in
 // ../README.md.
@@ -16,6 +16,7 @@ import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
 import { blindnessOf, copiesOf, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import { dataBans } from "./data-bindings.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
 import {
@@ -70,6 +71,7 @@ export function fixedTermsOf(cluster: Cluster, limits: readonly Limit[]): FixedT
   addNodeBans(cluster, terms);
   if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
+  for (const [instance, term] of dataBans(cluster)) append(terms, instance, term);
   for (const { instance, isForPromotion, term } of limits)
     append(isForPromotion ? promotionTerms : terms, instance, term);
   return { terms, promotionTerms };

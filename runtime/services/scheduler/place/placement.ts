@@ -1,6 +1,7 @@
 // The result of placement: each instance's node and role, with the terms that decided them.
 
 import type { CarrierState } from "../../../model/records/carrier.ts";
+import type { BoundService } from "../../../model/records/data-bindings.ts";
 import type { FencingLoss } from "../../../model/records/unfenceable.ts";
 import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
@@ -54,6 +55,8 @@ export type Source =
   | { readonly kind: "carrier"; readonly instance: Instance; readonly state: CarrierState }
   | { readonly kind: "unfenceable"; readonly loss: FencingLoss }
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
+  /** The node lacks the data of this service, which is the instance or a later member of its group. */
+  | { readonly kind: "local-data"; readonly binding: BoundService }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }
   | { readonly kind: "unavailable"; readonly state: Unavailability; readonly replica?: Replica }
   /** The node of a connection has asked to leave, or has been off since. */

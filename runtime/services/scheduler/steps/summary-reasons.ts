@@ -121,6 +121,8 @@ function sourceText(source: Source, node: Node): string | undefined {
     case "group":
     case "host":
       return `placement of ${source.primary.id}`;
+    case "local-data":
+      return `the data of ${source.binding.id} on ${source.binding.node}`;
     case "removed":
       return source.instance.row.surplus ? "clone-max" : "removal from the configuration";
     case "unavailable":

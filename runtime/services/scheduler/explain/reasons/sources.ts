@@ -1,6 +1,7 @@
 // Words the source of a term (one contribution to an instance's scores) or of a placement decision. `SOURCES` has one
 // entry for each kind of `Source` in place/placement.ts.
 
+import { bindingText } from "../../../../model/records/data-bindings.ts";
 import { fencingLossText } from "../../../../model/records/unfenceable.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
@@ -116,6 +117,10 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   "excluding-failure": (context, { fact }) => exclusionReason(fact, context),
   recovery: (context, { fact }) => exclusionReason(fact, context),
   "shutdown-lock": ({ cluster }, { fact }) => lockReason(cluster, fact),
+  "local-data": ({ node }, { binding }) => {
+    const text = phrase`${binding.id} ${bindingText(binding)}, which ${asSubject(node, "lacks", "lack")}`;
+    return cause("local-data", text, { resource: binding.id, node });
+  },
   "multiple-active": ({ cluster, instance }) => multipleActiveReason(cluster, instance),
 
   // Settings
@@ -198,6 +203,7 @@ const INHERENT: ReadonlySet<Kind> = new Set([
   "crash-loop",
   "carrier",
   "unfenceable",
+  "local-data",
   "members-only",
   "opt-in",
 ]);
