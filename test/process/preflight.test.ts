@@ -106,8 +106,9 @@ test("local data is reported until it is declared", async (t) => {
       const commands = (await checkup(client)).readiness?.faults.map(({ command }) => command);
       return `${(await whatIf(client, { node: "n1" })).verdict}: ${commands}` === expected;
     }, expected);
-  await assessed(`unknown: systole ${remedy}`);
-  await warns("resource move shop n2 --plan");
+  await assessed(`fails: systole ${remedy}`);
+  const refusal = await runCommand(cluster, first, "resource", "move", "shop", "n2", "--plan");
+  assert.deepEqual([refusal.code !== 0, refusal.err.includes(remedy)], [true, true]);
 
   await run(remedy);
   await assessed("survives: ");

@@ -55,6 +55,7 @@ export const COSTLY = [
   "unit/services/away-node.test.ts",
   "unit/services/bundles/",
   "unit/services/cleanup-touches-nothing.test.ts",
+  "unit/services/data-bindings.test.ts",
   "unit/services/frozen-partition.test.ts",
   "unit/services/nothing-pending.test.ts",
   "unit/services/remote/",

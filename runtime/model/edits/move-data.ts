@@ -12,6 +12,7 @@ import {
   bindingEdit,
   bindingText,
   boundServices,
+  type DataBinding,
   recordedBindings,
   releaseText,
 } from "../records/data-bindings.ts";
@@ -54,8 +55,10 @@ export function dataMoveEdits(cib: Element, id: string, options: DataMoveOptions
   // The acceptance also covers a target that has yet to find that it lacks the data.
   const constraint = idOf(moveConstraint(idOf(place.element), node.name, to ? "INFINITY" : "-INFINITY", options));
   const accepted = { constraint, ...given({ to }) };
+  const isTakenAway = ({ node: home, lacking }: DataBinding): boolean =>
+    to === undefined ? home === node.name : to !== home || lacking.includes(to);
   const edits = [...recordedBindings(cib)]
-    .filter(([one, binding]) => binding.deleted === undefined && isCarried(one) && (to ?? binding.node) === node.name)
+    .filter(([one, binding]) => binding.deleted === undefined && isCarried(one) && isTakenAway(binding))
     .map(([one, binding]) => bindingEdit(cib, one, { ...binding, accepted }));
   const losses = stranded.map((one) => `${one.id} starts without its data, which is left on ${one.node}.`);
   return withCautions({ ...move, edits: [...move.edits, ...edits] }, losses);

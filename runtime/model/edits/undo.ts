@@ -6,6 +6,7 @@ import { childNamed, type Element, withChildren } from "../../kernel/cib/element
 import { merge, mergeAttributes } from "../../kernel/cib/merge.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { withoutBindings } from "../records/data-bindings.ts";
 import { keepDrbdFences } from "../records/drbd/kept-fences.ts";
 import { withoutNeverRun } from "../records/never-run.ts";
 import { isOfLock, keepSafetyState, recordEdits, safetyChanges } from "../records/safety-state.ts";
@@ -36,8 +37,9 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const conflicts: string[] = [];
   // The base of the merge is `after`: from there, one side leads back to `before`, and the other on to `now`.
   const attributes = mergeAttributes([unstamped(after), unstamped(before), unstamped(now)], [], conflicts);
-  // The record of resources that have never run (records/never-run.ts) is no part of the change to undo.
-  const [was, created, runs] = [withoutNeverRun(before), withoutNeverRun(after), now].map((tree) =>
+  // The record of resources that have never run and the data bindings are no part of the change to undo.
+  const withoutRecords = (cib: Element) => withoutBindings(withoutNeverRun(cib));
+  const [was, created, runs] = [withoutRecords(before), withoutRecords(after), now].map((tree) =>
     childNamed(tree, "configuration"),
   );
   if (was === undefined || created === undefined || runs === undefined) {

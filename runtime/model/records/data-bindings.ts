@@ -71,6 +71,14 @@ export function bindingEdit(cib: Element, id: string, binding: DataBinding | und
   return clusterRecordEdit(cib, BINDING_PREFIX + id, binding && JSON.stringify(binding), pairId);
 }
 
+export function withoutBindings(cib: Element): Element {
+  const edited = applyEdits(
+    cib,
+    [...recordedBindings(cib).keys()].map((id) => bindingEdit(cib, id, undefined)),
+  );
+  return edited.ok ? edited.cib : cib;
+}
+
 export interface BoundService extends DataBinding {
   readonly id: string;
   readonly resource: ConfiguredResource;

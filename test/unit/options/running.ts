@@ -16,8 +16,8 @@ export class Running extends Cluster {
   #requests = 0;
 
   /** Nothing has started yet. */
-  constructor(parts: Parts, count = 3) {
-    super(count, sections(parts));
+  constructor(parts: Parts, count = 3, hasSurveys = false) {
+    super(count, sections(parts), hasSurveys);
   }
 
   static settled(parts: Parts, count = 3): Running {

@@ -62,6 +62,7 @@ export class BindingRule {
   readonly #moment: Moment;
   readonly #data: LocalData;
   readonly #nodes: readonly string[];
+  readonly #online: readonly Element[];
   /** The members whose machine is being replaced. */
   readonly #vacant: readonly string[];
 
@@ -72,13 +73,14 @@ export class BindingRule {
 
     const names = allNodes(cib).map(({ name }) => name);
     this.#nodes = names.filter((name) => remoteNodes(cib).get(name)?.kind !== "bundle").sort(compareText);
+    this.#online = onlineStates(cib);
     const roster = rosterOf(cib);
     this.#vacant = roster?.nodes.filter(({ id }) => isVacant(roster, id)).map(({ name }) => name) ?? [];
   }
 
   /** The ids of the services that run on a node which has listed data for them. */
   surveyed(): string[] {
-    return nodeStates(this.#cib).flatMap((state) => {
+    return this.#online.flatMap((state) => {
       const { uname = "" } = state.attributes;
       return (hasSurveys(this.#cib, uname) ? historiesOf(state) : []).flatMap((history) => {
         const id = bindingIdOf(this.#cib, idOf(history), this.#moment);
@@ -95,7 +97,7 @@ export class BindingRule {
     const recorded = recordedBindings(this.#cib).get(id) ?? (host === undefined ? undefined : startedOn(host));
     if (resource === undefined || recorded === undefined) return undefined;
 
-    const listed = new Map(this.#nodes.flatMap((node) => this.#listedBy(resource, node)));
+    const listed = new Map(this.#online.flatMap(({ attributes: { uname = "" } }) => this.#listedBy(resource, uname)));
     const judge = (previous: DataBinding): Verdict => {
       const isGone = previous.lacking.includes(previous.node);
       const isSurveyed = !isGone && this.#data.surveyOf(resource, previous.node) !== undefined;
@@ -124,7 +126,7 @@ export class BindingRule {
 
   /** The node that runs the service, unless several do. */
   #soleHost(id: string): string | undefined {
-    const [host, other] = nodeStates(this.#cib).filter((state) => {
+    const [host, other] = this.#online.filter((state) => {
       const histories = childNamed(childNamed(state, "lrm"), "lrm_resources");
       const history = childNamed(histories, "lrm_resource", id) ?? childNamed(histories, "lrm_resource", `${id}:0`);
       return history !== undefined && presenceOf(history)[1] === "running";
@@ -214,6 +216,11 @@ export class BindingRule {
   #isAllShared(resource: ConfiguredResource, node: string, data: Data): boolean {
     return data.length > 0 && this.#data.judge(resource, node, node, anonymous(data), []).every(isShared);
   }
+}
+
+/** Only these count. Without fencing, a lost node keeps its last history and surveys in the status. */
+export function onlineStates(cib: Element): Element[] {
+  return nodeStates(cib).filter(({ attributes }) => isTrue(attributes["in_ccm"]));
 }
 
 function startedOn(node: string): DataBinding {

@@ -8,10 +8,16 @@ import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { type Moment, momentAt } from "../../../model/cib/moment.ts";
 import { baseId } from "../../../model/cib/resources.ts";
-import { nodeStates, transientSets } from "../../../model/cib/status-section.ts";
+import { transientSets } from "../../../model/cib/status-section.ts";
 import { bindingEdit, type DataBinding, recordedBindings } from "../../../model/records/data-bindings.ts";
 import { neverRun } from "../../../model/records/never-run.ts";
-import { BindingRule, bindingIdOf, isAccepted, type Verdict } from "../../../model/records/preflight/binding-rule.ts";
+import {
+  BindingRule,
+  bindingIdOf,
+  isAccepted,
+  onlineStates,
+  type Verdict,
+} from "../../../model/records/preflight/binding-rule.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
@@ -176,7 +182,7 @@ function recordOf({ primitive }: GraphAction, cib: Element): string | undefined 
 }
 
 function surveysIn(cib: Element): Element[] {
-  const pairs = nodeStates(cib).flatMap(transientSets);
+  const pairs = onlineStates(cib).flatMap(transientSets);
   return pairs.flatMap(
     ({ children }) => children.find(({ attributes }) => attributes["name"] === PREFLIGHT_ATTRIBUTE) ?? [],
   );
