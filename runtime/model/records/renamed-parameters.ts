@@ -8,7 +8,7 @@
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { isRecord } from "../../kernel/objects.ts";
+import { isRecord, memoize } from "../../kernel/objects.ts";
 import { configSection } from "../cib/sections.ts";
 import { tryParseJson } from "../values/text.ts";
 
@@ -85,10 +85,17 @@ export interface ParameterRecord {
   readonly added: readonly string[];
 }
 
-export function parameterRecord(cib: Element, agent: string): ParameterRecord {
-  const pair = childrenNamed(configSection(cib, "crm_config"), "cluster_property_set")
+/** Cached, because a plan may ask for each resource, and there may be a property for each too. */
+const recordsAmong = memoize((properties: Element) =>
+  childrenNamed(properties, "cluster_property_set")
     .flatMap((set) => set.children)
-    .find(({ attributes }) => attributes["name"] === `${PARAMETERS_PREFIX}${agent}`);
+    .filter(({ attributes }) => attributes["name"]?.startsWith(PARAMETERS_PREFIX)),
+);
+
+export function parameterRecord(cib: Element, agent: string): ParameterRecord {
+  const properties = configSection(cib, "crm_config");
+  const records = properties === undefined ? [] : recordsAmong(properties);
+  const pair = records.find(({ attributes }) => attributes["name"] === `${PARAMETERS_PREFIX}${agent}`);
   const record = pair && tryParseJson(pair.attributes["value"] ?? "");
 
   const { renames, added } = isRecord(record) ? record : {};
