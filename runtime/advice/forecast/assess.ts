@@ -14,6 +14,7 @@ import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { lifetimesIn, objectionText } from "../../model/records/lifetimes.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
+import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../model/status/disk.ts";
@@ -30,7 +31,6 @@ import { localZone } from "../../os/time-zone.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { problemParagraph } from "../problem.ts";
 import { failedDrills } from "../standbys/evidence.ts";
-import { LocalData } from "../standbys/local-data.ts";
 import { problem } from "../table.ts";
 import { unexaminedFaults } from "./assessment/unexamined.ts";
 import { vetoFaults } from "./candidates.ts";
@@ -196,7 +196,7 @@ function isExplained({ quorum, fencing, effects }: NodeLoss, ofQuorum: readonly 
   if (fencing.code === "device-failing" || (quorum.code !== "kept" && ofQuorum.length > 0)) return true;
 
   const reasons = effects.filter(isFailure).flatMap(({ reasons }) => reasons);
-  return reasons.some(({ code }) => code === "preflight" || OUTAGE_FAULTS.has(code));
+  return reasons.some(({ code }) => code === "preflight" || code === "local-data" || OUTAGE_FAULTS.has(code));
 }
 
 /** Losses with the same outcome share a fault, which is about the first of them. */
