@@ -8,6 +8,7 @@ import { frozenHealth } from "./shared/frozen.ts";
 import { checkTimeMs, urlHealth } from "./shared/http.ts";
 import { type Observation, untilRunning } from "./shared/startup.ts";
 import { acceptDefinition, updateDefinition } from "./virtual-machine/actions.ts";
+import { ignoresFlushes, readRecord } from "./virtual-machine/disks.ts";
 import { bootDomain, followGuest, followStoppedGuest } from "./virtual-machine/domain.ts";
 import { findQemu, withShare } from "./virtual-machine/libvirt.ts";
 import { type Ctx, parameters, permissions } from "./virtual-machine/manifest.ts";
@@ -59,7 +60,18 @@ async function monitor(ctx: Ctx): Promise<Observation> {
   if (qemu === undefined || typeof report === "string" || "failed" in report) return seen;
 
   const problem = await followGuest(withShare(ctx, DISKS_SHARE), qemu);
-  return problem === undefined ? seen : { degraded: problem, ...report };
+  if (problem !== undefined) return { degraded: problem, ...report };
+
+  const warning = await cacheWarning(ctx);
+  return warning === undefined ? seen : { ...report, warning };
+}
+
+/** Only a guest that this agent has not booted can ignore flushes. A live migration keeps the cache mode. */
+async function cacheWarning(ctx: Ctx): Promise<string | undefined> {
+  const record = await readRecord(ctx).catch(() => undefined);
+  const disk = record?.disks.find(({ element }) => ignoresFlushes(element));
+  const remedy = `A restart corrects that: systole resource restart ${ctx.resource}`;
+  return disk && `${disk.source} has cache='unsafe', so a failure of this node loses flushed writes. ${remedy}`;
 }
 
 export default defineResourceAgent({

@@ -326,6 +326,22 @@ test("a transient guest becomes persistent before it stops", async () => {
   assert.ok(libvirt.defined.has("guest"));
 });
 
+test("a writable disk never boots with cache='unsafe', and a guest that runs with it has a warning", async () => {
+  const cached = (cache: string, name: string, more = "") =>
+    `<disk type='file' device='disk'><driver name='qemu' cache=${cache}/><source file='/srv/${name}'/>${more}</disk>`;
+  const others = cached("'unsafe'", "extra", "<readonly/>") + cached("'none'", "overlay");
+  const { first, second, change, booted } = await hosts(cached('"unsafe"', "base") + others);
+  assert.equal(await spec.monitor(first.ctx()), "running");
+
+  change(cached("'unsafe'", "base") + others);
+  const seen = parseMonitorResult(await spec.monitor(first.ctx()));
+  assert.ok(seen?.state === "running" && seen.report?.warning && !seen.report.degraded);
+
+  // The failover of that guest.
+  await spec.start(second());
+  assert.ok(booted()?.includes(cached('"writeback"', "base") + others));
+});
+
 test("the paths are those that hold state", async () => {
   const { libvirt, ctx } = machine();
   libvirt.world.files.set(

@@ -5,7 +5,7 @@
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { virsh } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
-import { attribute, elements, hasElement } from "./xml.ts";
+import { attribute, elements, hasElement, replaceElements } from "./xml.ts";
 
 /** The record keeps this many of the oldest former images, and as many of the newest. Each backup may add one. */
 const KEPT_FORMER = 16;
@@ -59,6 +59,21 @@ export function without(sources: readonly string[], others: readonly string[]): 
 export function dataDisks(xml: string): string[] {
   const isRemovable = (disk: string) => /cdrom|floppy/.test(attribute(disk, "disk", "device") ?? "");
   return elements(xml, "disk").filter((disk) => !isRemovable(disk) && !hasElement(disk, "(?:readonly|transient)"));
+}
+
+/** Whether QEMU ignores the guest's flushes of this disk, so that a failure of the host loses them. */
+export function ignoresFlushes(disk: string): boolean {
+  return attribute(disk, "driver", "cache") === "unsafe";
+}
+
+/**
+ * Replaces `cache='unsafe'` in the data disks. `writeback` differs only in obeying flushes, so unlike `none`, it works
+ * on any storage.
+ */
+export function withFlushes(xml: string): string {
+  const unsafe = dataDisks(xml).filter(ignoresFlushes);
+  const safe = (driver: string) => driver.replace(/(\scache\s*=\s*["'])unsafe/, "$1writeback");
+  return replaceElements(xml, "disk", (disk) => (unsafe.includes(disk) ? replaceElements(disk, "driver", safe) : disk));
 }
 
 /** A path, or `PROTOCOL:NAME` for a network disk. */

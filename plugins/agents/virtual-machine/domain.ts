@@ -18,6 +18,7 @@ import {
   readRecord,
   sourcesOf,
   staleness,
+  withFlushes,
   without,
   writeRecord,
 } from "./disks.ts";
@@ -194,7 +195,9 @@ export async function bootDomain(ctx: Ctx): Promise<void> {
 
   const addition = uuid && textOf(xml, "uuid") === undefined ? `<uuid>${uuid}</uuid>` : "";
   const complete = replaceElements(xml, "domain", (domain) => domain.replace(">", `>${addition}`));
-  await virshWithXml(ctx, ["define"], withLastingTpm(complete));
+  const safe = withFlushes(complete);
+  if (safe !== complete) ctx.log.warn(`cache='unsafe' in ${ctx.params.definition} is replaced by cache='writeback'.`);
+  await virshWithXml(ctx, ["define"], withLastingTpm(safe));
   // Start it paused. If libvirtd completes this request after a stop, it leaves only a guest that has never run.
   await virsh(ctx, ["start", "--paused", ctx.params.name]);
 
