@@ -147,6 +147,7 @@ const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>>
   "resource-agent": {
     stateless: FLAG,
     passive: FLAG,
+    singlePrimary: FLAG,
     supplies: ["address", "device", "mount", "service"],
     addressParameter: "parameter",
     interfaceParameter: "parameter",

@@ -9,6 +9,7 @@ import type { Static, TObject } from "typebox";
 import type { Context } from "./context.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
+import type { UnsafeSetting } from "./unsafe-settings.ts";
 
 /** Fields of every alert. In parentheses: the matching variable of a Pacemaker alert agent. */
 export interface AlertFacts {
@@ -154,6 +155,8 @@ export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permi
    * alert, and is `{recipient}` in permissions.
    */
   readonly parameters: Schema;
+  /** Combinations of parameters that the cluster refuses in a change. */
+  readonly unsafe?: readonly UnsafeSetting[];
   readonly permissions?: P;
   /**
    * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an

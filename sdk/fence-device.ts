@@ -7,6 +7,7 @@ import type { Static, TObject } from "typebox";
 import type { Context } from "./context.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
+import type { UnsafeSetting } from "./unsafe-settings.ts";
 
 /** A power reading. Return "unknown" when in doubt: a wrong "off" corrupts data. */
 export type Power = "on" | "off" | "unknown";
@@ -66,6 +67,8 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   readonly summary: string;
   /** Schema of the instance parameters. The host handles `pcmk_*`. */
   readonly parameters: Schema;
+  /** Combinations of parameters that the cluster refuses in a change. */
+  readonly unsafe?: readonly UnsafeSetting[];
   readonly permissions?: P;
   /**
    * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an

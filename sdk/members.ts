@@ -67,11 +67,13 @@ const AGENT = {
     restartCheck: true,
     strayCheck: true,
   }),
+  unsafe: true,
   cloneMeta: true,
   exclusive: shapeOf<Exclusive>({ reason: true, unless: true }),
   traits: shapeOf<ResourceTraits>({
     stateless: true,
     passive: true,
+    singlePrimary: true,
     supplies: true,
     addressParameter: true,
     interfaceParameter: true,
@@ -127,6 +129,7 @@ const SHAPES: Readonly<Record<string, Shape>> = {
       list: true,
       identity: true,
     }),
+    unsafe: true,
     settleTime: true,
     minOffTime: true,
     bmcParameter: true,
@@ -140,6 +143,7 @@ const SHAPES: Readonly<Record<string, Shape>> = {
   alert: shapeOf<AlertSinkSpec>({
     ...SANDBOXED,
     timeouts: shapeOf<AlertSinkSpec["timeouts"]>({ deliver: true }),
+    unsafe: true,
     deliver: true,
   }),
   arbiter: shapeOf<ArbiterSpec>({

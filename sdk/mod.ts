@@ -148,3 +148,4 @@ export type { Watch } from "./watch.ts";
 
 /** The kinds of plugin. */
 export type PluginKind = "resource-agent" | "fence-device" | "alert" | "arbiter" | "transport";
+export { CLEARTEXT_URL, type UnsafeSetting } from "./unsafe-settings.ts";

@@ -6,6 +6,7 @@ import type { FailoverReport } from "./failover-report.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
 import type { PreflightResult } from "./preflight-result.ts";
+import type { UnsafeSetting } from "./unsafe-settings.ts";
 import type { Watch } from "./watch.ts";
 
 /**
@@ -104,6 +105,8 @@ export interface ResourceTraits {
   readonly stateless?: boolean;
   /** The agent only observes, so another cluster manager on the machine may run the same resource. */
   readonly passive?: boolean;
+  /** Only one instance may be promoted. The cluster refuses a `promoted-max` above 1, and treats a stored one as 1. */
+  readonly singlePrimary?: boolean;
   /**
    * The only kind of thing that a running resource adds to its node. The preflight checks of dependent resources use it
    * to tell whether a missing thing will appear. A `service` adds sockets and runtime files. Default: anything but the
@@ -223,6 +226,8 @@ export interface ResourceAgentSpec<
    * them.
    */
   readonly parameters: Schema;
+  /** Combinations of parameters that the cluster refuses in a change. */
+  readonly unsafe?: readonly UnsafeSetting[];
   readonly permissions?: P;
   /**
    * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
@@ -241,7 +246,7 @@ export interface ResourceAgentSpec<
    * configuration without them.
    */
   readonly cloneMeta?: Readonly<Record<string, string>>;
-  /** If set, a clone with more than one instance is refused. */
+  /** If set, a clone with more than one instance is refused, and so is a new resource while fencing is disabled. */
   readonly exclusive?: Exclusive;
   /**
    * What the cluster may assume about the agent's resources. The cluster uses it only once the plugin is approved and

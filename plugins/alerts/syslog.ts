@@ -17,6 +17,7 @@ const NOTICE = 5;
 const MAXIMUM_SEQUENCE = 2_147_483_647;
 /** `send` is asynchronous, so the socket stays open for this long. */
 const DATAGRAM_MS = 20;
+const NOT_LOOPBACK = "^(?!(localhost|127(\\.\\d+){3}|::1)$)";
 const BYTE_ORDER_MARK = "\ufeff";
 
 const parameters = Type.Object({
@@ -27,7 +28,7 @@ const parameters = Type.Object({
     maximum: 65_535,
   }),
   transport: Type.Enum(["tcp", "tls", "udp"], {
-    description: "Protocol; udp does not detect lost messages",
+    description: "Protocol; required in a new alert, except on loopback. udp does not detect lost messages",
     default: "tcp",
   }),
   facility: Type.Enum(Object.keys(FACILITIES), { description: "Facility of the messages", default: "daemon" }),
@@ -86,6 +87,13 @@ export default defineAlertSink({
   name: "syslog",
   summary: "Writes each alert to a syslog server (RFC 5424)",
   parameters,
+  unsafe: [
+    {
+      when: { address: NOT_LOOPBACK, transport: false },
+      reason:
+        "By default, alerts cross the network unencrypted. Set transport=tls, or accept the risk with transport=tcp or transport=udp.",
+    },
+  ],
   permissions: { net: ["{address}:{port}/tcp", "{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { deliver: "10s" },
   async deliver(alert, { params, tcp, udp, sleep }) {

@@ -2,9 +2,14 @@
 // Retry-After. With a key, each request is signed, so that the server can authenticate it.
 
 import { createHmac } from "node:crypto";
-import { AgentError, type Alert, defineAlertSink, Secret, Type } from "systole/sdk";
+import { AgentError, type Alert, CLEARTEXT_URL, defineAlertSink, Secret, Type } from "systole/sdk";
 
 const QUOTED_CHARACTERS = 200;
+const CLEARTEXT = {
+  unless: { allowCleartext: true },
+  reason:
+    "Its token crosses the network unencrypted. Use an https:// URL, or accept the risk with allowCleartext=true.",
+};
 
 /** RFC 9110, 15.5.11. */
 const GONE = 410;
@@ -47,6 +52,9 @@ export default defineAlertSink({
       Secret("Key of the signature, HMAC-SHA256 of the body, in the header x-systole-signature: sha256=HEX"),
     ),
     token: Type.Optional(Secret("Sent as authorization: Bearer TOKEN")),
+    allowCleartext: Type.Optional(
+      Type.Boolean({ description: "Accepts that the token is sent to an http:// URL, unencrypted" }),
+    ),
     ca: Type.Optional(
       Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
     ),
@@ -54,6 +62,11 @@ export default defineAlertSink({
       Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
     ),
   }),
+  // The key is never sent.
+  unsafe: [
+    { ...CLEARTEXT, when: { token: true, url: CLEARTEXT_URL } },
+    { ...CLEARTEXT, when: { token: true, url: false, recipient: CLEARTEXT_URL } },
+  ],
   permissions: { net: ["{url}", "{recipient}"] },
   timeouts: { deliver: "10s" },
   async deliver(alert, { fetch, params }) {

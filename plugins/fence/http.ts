@@ -3,6 +3,7 @@
 import {
   AgentError,
   basicAuthorization,
+  CLEARTEXT_URL,
   defineFenceDevice,
   type Fetch,
   type Power,
@@ -15,6 +16,11 @@ import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const TARGET = "{target}";
 const QUOTED_CHARACTERS = 200;
+const CLEARTEXT = {
+  unless: { allowCleartext: true },
+  reason:
+    "Its credentials cross the network unencrypted. Use an https:// URL, or accept the risk with allowCleartext=true.",
+};
 
 const parameters = Type.Object({
   server: Type.String({
@@ -46,6 +52,9 @@ const parameters = Type.Object({
     Secret("Instead of a user: the value of the header Authorization, such as Bearer TOKEN"),
   ),
   fingerprint: Type.Optional(Type.String({ description: "SHA-256 fingerprint that pins the switch's certificate" })),
+  allowCleartext: Type.Optional(
+    Type.Boolean({ description: "Accepts that credentials are sent to an http:// URL, unencrypted" }),
+  ),
   legacyTls: LegacyTls,
   proxy: ProxyUrl,
 });
@@ -118,6 +127,10 @@ export default defineFenceDevice({
   name: "http",
   summary: "Switches plugs of any HTTP power switch, as described by the parameters",
   parameters,
+  unsafe: [
+    { ...CLEARTEXT, when: { server: CLEARTEXT_URL, username: true } },
+    { ...CLEARTEXT, when: { server: CLEARTEXT_URL, authorization: true } },
+  ],
   permissions: { net: ["{server}/*", PROXY_GRANT], legacyTls: true },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },
   traits: { switchTime: "4s", failsWith: "nothing" },

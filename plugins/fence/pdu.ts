@@ -29,8 +29,16 @@ const parameters = Type.Object({
   privacyPassword: Type.Optional(Secret("Password of that user, for encryption")),
   authProtocol: Type.Enum([...HASHES], { description: "Authentication protocol of that user", default: "sha1" }),
   privacyProtocol: Type.Enum([...CIPHERS], { description: "Encryption protocol of that user", default: "aes" }),
+  securityLevel: Type.Optional(
+    Type.Enum(["authNoPriv", "noAuthNoPriv"], {
+      description: "Accepts a user without privacyPassword (authNoPriv), or without any password (noAuthNoPriv)",
+    }),
+  ),
   community: Type.Optional(Secret("Without a user: the write community of version 1 or 2c")),
-  version: Type.Enum(["1", "2c"], { description: "Version of SNMP for a community", default: "1" }),
+  version: Type.Enum(["1", "2c"], {
+    description: "Version of SNMP for a community; required in a new device",
+    default: "1",
+  }),
   answerTimeout: Duration("Timeout of the first attempt; each retry waits longer", { defaultMs: 1_000 }),
   ...meterParameters,
 });
@@ -75,6 +83,25 @@ export default defineFenceDevice({
   name: "pdu",
   summary: "Switches the outlets of rack PDUs (APC, Eaton, Raritan and others), by SNMP",
   parameters,
+  unsafe: [
+    {
+      when: { username: true, password: false },
+      unless: { securityLevel: "noAuthNoPriv" },
+      reason:
+        "Without a password, anyone on the network can switch the outlets. Set password and privacyPassword, or accept the risk with securityLevel=noAuthNoPriv.",
+    },
+    {
+      when: { username: true, password: true, privacyPassword: false },
+      unless: { securityLevel: "authNoPriv" },
+      reason:
+        "Without privacyPassword, requests are not encrypted. Set it, or accept the risk with securityLevel=authNoPriv.",
+    },
+    {
+      when: { community: true, version: false },
+      reason:
+        "Anyone on the network can read a community, and switch the outlets with it. Use username, password and privacyPassword, or accept the risk with version=1 or version=2c.",
+    },
+  ],
   permissions: { net: ["{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
   traits: { switchTime: "4s", failsWith: "nothing" },

@@ -1,5 +1,5 @@
 // Admission check of `cib-change`: refuses a change that adds or alters a resource, fence device or alert so that it
-// cannot run. Only new problems count, so a broken resource can always be stopped, moved or deleted.
+// cannot run, or is unsafe. Only new problems count, so a broken resource can always be stopped, moved or deleted.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
@@ -7,12 +7,16 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
 import { AGENT_SECTIONS, agentFingerprints } from "../model/cib/agent-fingerprints.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { configSection } from "../model/cib/sections.ts";
 import type { Diagnostic } from "../model/validate/diagnostic.ts";
-import { isBlocking } from "../protocol/control/change-check.ts";
+import { momentNow } from "../os/time-zone.ts";
+import { introduced, isBlocking } from "../protocol/control/change-check.ts";
 
 /** Far more than clients can have pending. */
 const MAX_ADMITTED_IDS = 4_096;
 const MAX_REPORTED_PROBLEMS = 10;
+const CHECKED_SECTIONS = [...AGENT_SECTIONS, "crm_config"];
 
 export interface ChangeCheckDeps {
   readonly host: {
@@ -47,7 +51,7 @@ export class ChangeCheck {
     if (first !== undefined && !host.stored.recentRequests.some((request) => request.id === id)) {
       const texts = problems
         .slice(0, MAX_REPORTED_PROBLEMS)
-        .map(({ id, element, text }) => `${id ?? element}: ${text}`);
+        .map(({ id, code, element, text }) => (code === "unsafe-setting" ? text : `${id ?? element}: ${text}`));
       return { outcome: "refused", code: first.code, reason: texts.join(" ").slice(0, MESSAGE_LIMITS.textCharacters) };
     }
 
@@ -59,8 +63,8 @@ export class ChangeCheck {
 
   /**
    * The problems that the edits introduce, and that `isBlocking` counts as a reason to refuse them. The check is
-   * skipped if no fingerprint has changed: a fingerprint covers all that decides whether the agent of a resource or
-   * alert can run.
+   * skipped if no fingerprint has changed, and fencing is not disabled: together they cover all that decides whether a
+   * resource or alert can run, and is safe.
    */
   async #blockingProblems(cib: Element, edits: readonly CibEdit[]): Promise<Diagnostic[]> {
     const edited = applyEdits(cib, edits);
@@ -70,28 +74,23 @@ export class ChangeCheck {
     if (before === undefined || after === undefined) return [];
 
     const existingIds = agentFingerprints(before, after);
-    if ([...agentFingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print)) return [];
+    const isSame = [...agentFingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print);
+    if (isSame && !(edited.ok && disablesFencing(cib, edited.cib))) return [];
 
     const scope = { isTargeted: !edits.some(({ edit }) => edit === "replace-configuration"), existingIds };
     const blocking = (await this.#deps.findProblems(after)).filter((problem) => isBlocking(problem, scope));
-    return blocking.length === 0 ? [] : introduced(blocking, await this.#deps.findProblems(before));
+    return blocking.length === 0 ? [] : introduced(blocking, await this.#deps.findProblems(before), after);
   }
 }
 
 function mayAffectAgents(edit: CibEdit): boolean {
   if (edit.edit === "replace-configuration") return true;
   const [top, section] = edit.edit === "put" ? [...edit.parent, edit.element] : edit.path;
-  return top?.name === "configuration" && (section === undefined || AGENT_SECTIONS.includes(section.name));
+  return top?.name === "configuration" && (section === undefined || CHECKED_SECTIONS.includes(section.name));
 }
 
-/**
- * The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a
- * clone.
- */
-function introduced(problems: readonly Diagnostic[], before: readonly Diagnostic[]): Diagnostic[] {
-  const keyOf = ({ id, text }: Diagnostic): string => `${id} ${text}`;
-  const old = new Set(before.map(keyOf));
-  // If the old list was cut off, an error that is not in it may be old as well.
-  const isCutOff = before.some(({ code, severity }) => code === "too-many-problems" && severity === "error");
-  return problems.filter((problem) => !old.has(keyOf(problem)) && !(isCutOff && problem.severity === "error"));
+function disablesFencing(before: Element, after: Element): boolean {
+  if (configSection(before, "crm_config") === configSection(after, "crm_config")) return false;
+  const moment = momentNow();
+  return propertiesOf(before, moment).fencingEnabled && !propertiesOf(after, moment).fencingEnabled;
 }

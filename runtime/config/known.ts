@@ -386,6 +386,8 @@ export interface Devices {
     readonly authorization?: string;
     /** SHA-256 fingerprint that pins the switch's certificate */
     readonly fingerprint?: string;
+    /** Accepts that credentials are sent to an http:// URL, unencrypted */
+    readonly allowCleartext?: Flag;
     /** Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware */
     readonly legacyTls?: Flag;
     /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
@@ -440,9 +442,11 @@ export interface Devices {
     readonly authProtocol?: "md5" | "sha1" | "sha224" | "sha256" | "sha384" | "sha512";
     /** Encryption protocol of that user. Default: aes */
     readonly privacyProtocol?: "des" | "aes";
+    /** Accepts a user without privacyPassword (authNoPriv), or without any password (noAuthNoPriv) */
+    readonly securityLevel?: "authNoPriv" | "noAuthNoPriv";
     /** Without a user: the write community of version 1 or 2c */
     readonly community?: string;
-    /** Version of SNMP for a community. Default: 1 */
+    /** Version of SNMP for a community; required in a new device. Default: 1 */
     readonly version?: "1" | "2c";
     /** Timeout of the first attempt; each retry waits longer. Default: 1s */
     readonly answerTimeout?: Duration;

@@ -224,7 +224,7 @@ export function resource<const Id extends string, Name extends AgentName | Pinne
 }
 
 /**
- * A fence device: `fenceDevice("pdu", "pdu", { address: "192.0.2.20", community: "secret:file:/etc/systole/pdu" })`.
+ * A fence device: `fenceDevice("plugs", "shelly", { password: "secret:cluster:plugs", pcmk_host_map: "n1:plug1" })`.
  */
 export function fenceDevice<const Id extends string, Name extends DeviceName | PinnedPlugin<"fence-device">>(
   id: Id,

@@ -235,6 +235,7 @@ export const ERROR_CODES = {
   "service-name": ["data", "The service name is invalid."],
   "clone-meta": ["data", "The clone's options do not fit its agent."],
   "exclusive-cloned": ["data", "The agent may run on only one node, but is cloned."],
+  "unsafe-setting": ["data", "A setting risks data or secrets."],
   "agent-unsupported": ["data", "The agent does not work with Systole."],
   "fence-agent-refused": ["data", "The fence agent may not be used."],
   "not-done": ["data", "The configuration uses a feature that Systole does not implement."],

@@ -2,10 +2,11 @@
 
 import type { Exclusive } from "../../sdk/mod.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
+import { engineOf, promotedReplicas } from "./cib/replicas.ts";
 import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResources } from "./cib/resources.ts";
 import { canBePromoted } from "./order-graph.ts";
-import { parseScore } from "./values/score.ts";
-import { parseBoolean } from "./values/text.ts";
+import { countOf, parseScore } from "./values/score.ts";
+import { isTrue, parseBoolean } from "./values/text.ts";
 
 /** The meta attributes that a clone of an agent needs. */
 export type CloneMeta = Readonly<Record<string, string>>;
@@ -48,22 +49,31 @@ export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyM
 }
 
 /**
+ * Whether a resource of an exclusive agent has none of its exceptions, on some node.
+ * @param parameters with their defaults; one map for each node where rules make them differ
+ */
+export function isExclusive({ unless = {} }: Exclusive, parameters: readonly ReadonlyMap<string, string>[]): boolean {
+  const isExcepted = (values: ReadonlyMap<string, string>): boolean =>
+    Object.entries(unless).some(([name, allowed]) => allowed.some((one) => one === values.get(name)));
+  return !parameters.every(isExcepted);
+}
+
+/**
  * The error if a clone could run several instances of an exclusive agent: one that must run on only one node at a time.
  * A clone without `clone-max` is refused even in a one-node cluster, since nodes can be added.
- * @param parameters with their defaults; one map for each node where rules make them differ
  */
 export function exclusiveProblem(
   { clone, primitive }: Cloned,
-  { reason, unless = {} }: Exclusive,
+  exclusive: Exclusive,
   parameters: readonly ReadonlyMap<string, string>[],
 ): string | undefined {
   const instances = parseScore(clone.meta.get("clone-max") ?? "");
   if (instances === 0 || instances === 1) return undefined;
-  const exceptions = Object.entries(unless);
-  const isExcepted = (values: ReadonlyMap<string, string>): boolean =>
-    exceptions.some(([name, allowed]) => allowed.some((one) => one === values.get(name)));
-  if (parameters.every(isExcepted)) return undefined;
-  const conditions = exceptions.map(([name, allowed]) => `${name}=${allowed.join("|")}`).join(" or ");
+  if (!isExclusive(exclusive, parameters)) return undefined;
+  const { reason, unless = {} } = exclusive;
+  const conditions = Object.entries(unless)
+    .map(([name, allowed]) => `${name}=${allowed.join("|")}`)
+    .join(" or ");
   const otherwise = conditions === "" ? "" : ` It can be cloned only with ${conditions}.`;
   return `The clone ${clone.id} would run ${primitive.id} on several nodes at once: ${reason.replace(/\.$/, "")}. Run it without a clone.${otherwise}`;
 }
@@ -74,6 +84,17 @@ export const promotablesIn = cachedPerConfiguration((configuration): ReadonlyMap
   const primitives = tops.filter(canBePromoted).flatMap(primitivesOf);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
+
+/** How many promoted instances the configuration asks for, in the clone or bundle around a resource. */
+export function promotedMaxOf({ parent, config, meta }: ConfiguredResource): number {
+  if (parent !== undefined) return promotedMaxOf(parent);
+
+  const engine = engineOf(config);
+  const ofEngine = engine === undefined ? 0 : promotedReplicas(engine);
+  const hasInstances = engine !== undefined || isClone(config);
+  if (ofEngine > 0 || !hasInstances || !isTrue(meta.get("promotable"))) return ofEngine;
+  return countOf(meta.get("promoted-max")) ?? countOf(meta.get("master-max")) ?? 1;
+}
 
 /** What is known about an agent besides its class. */
 export type Abilities =

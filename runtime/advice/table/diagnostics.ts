@@ -39,6 +39,10 @@ export const DIAGNOSTICS: Readonly<Record<(typeof WARNING_CODES)[number], Rules>
   "unknown-secret": { ...row("A secret is not set."), code: "secret-missing" },
   "unknown-setting": row("A fence device has an unknown `pcmk_` setting."),
   "unknown-tagged": row("A tag names an element that does not exist."),
+  "unsafe-setting": {
+    ...row("A setting risks data or secrets, and would be refused in a change."),
+    concernsUpgrade: true,
+  },
   "unused-capacity": {
     ...row("Capacities are set without a `placement-strategy`."),
     code: "setting-unused",

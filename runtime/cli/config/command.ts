@@ -22,7 +22,7 @@ export const configCommand = commandGroup("config", "manage the whole configurat
     .argument("<file>", FILE)
     .option("--yes", "do not ask; this approves the permissions of pinned plugins")
     .option("--wait", WAIT_HELP)
-    .option("--force", "apply it even if its agents cannot run it")
+    .option("--force", "apply it even if its agents cannot run it, or a setting is unsafe")
     .addOption(forceSwitchover())
     .runs(handlers, "applyConfiguration"),
   readVerb("types", "print the type declarations for such a file: all agents of the cluster with their parameters", [

@@ -12,7 +12,7 @@ import { type Diagnostic, problemText } from "../../model/validate.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { SHORT_TIMEOUT } from "../../model/watchdog-timeout.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
-import { isBlocking } from "../../protocol/control/change-check.ts";
+import { introduced, isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
 import { ignoring } from "../errors.ts";
 import { problemsAtLevelOne } from "../older-nodes.ts";
@@ -21,8 +21,8 @@ import type { Check, CibPair } from "./types.ts";
 /** The node has to start the plugins that are not running yet. */
 const CHECK_TIMEOUT_MS = 60_000;
 
-/** The codes of the problems that concern how a resource is cloned. */
-const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned", "not-promotable"]);
+/** The codes of the problems that can concern how a resource is cloned. */
+const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned", "not-promotable", "unsafe-setting"]);
 
 interface CheckOptions {
   /** Turns all problems into warnings. */
@@ -35,17 +35,9 @@ interface CheckOptions {
 }
 
 /**
- * Identifies a problem across a change. A clone's problem is identified by its text without its path, because the path
- * changes when the resource joins or leaves a group.
- */
-function keyOf(problem: Diagnostic<string>): string {
-  return OF_CLONES.has(problem.code) ? problem.text : problemText(problem);
-}
-
-/**
  * Checks the configuration `next` against the agents, and returns the warnings. Problems that `running` has too never
  * cause a refusal.
- * @throws SystoleError for new problems that would stop a resource or keep it from starting
+ * @throws SystoleError for new problems that would stop a resource or keep it from starting, or that are unsafe
  */
 export async function refuseUnusable(
   connection: Connection,
@@ -56,15 +48,13 @@ export async function refuseUnusable(
   const found = await agentDiagnostics(connection, next, plugins);
   if (found.length === 0) return [];
 
-  const before = new Set((running === undefined ? [] : await agentDiagnostics(connection, running)).map(keyOf));
+  const before = running === undefined ? [] : await agentDiagnostics(connection, running);
+  const added = introduced(found, before, next);
   const existing = subtree(running).filter(({ name }) => name === "primitive");
   const scope = { isTargeted, existingIds: new Set(existing.map(idOf)) };
-  const refused = found.filter((problem) => !force && !before.has(keyOf(problem)) && isBlocking(problem, scope));
-  if (refused.length === 0) {
-    return found
-      .filter((problem) => !isTargeted || !before.has(keyOf(problem)))
-      .map((problem) => diagnosticProblem(problem, format(problem)));
-  }
+  const refused = added.filter((problem) => !force && isBlocking(problem, scope));
+  if (refused.length === 0)
+    return (isTargeted ? added : found).map((problem) => diagnosticProblem(problem, format(problem)));
 
   // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
   const unknown = isTargeted ? refused.filter(({ code }) => code === "unknown-parameter") : [];
@@ -104,8 +94,7 @@ export function checkAgents(connection: Connection, force: boolean, format = pro
 }
 
 /**
- * The check for changes that only rearrange resources. It looks only at problems of clones: the other problems of a
- * moved resource get another path, and would wrongly count as new.
+ * The check for changes that only rearrange resources. It looks only at problems of clones.
  */
 export function checkClones(connection: Connection): Check {
   return async (now, next) => {
@@ -115,8 +104,7 @@ export function checkClones(connection: Connection): Check {
       return found.filter(({ code }) => OF_CLONES.has(code));
     };
     const found = await ofClones(next);
-    const before = new Set(found.length === 0 ? [] : (await ofClones(now)).map(({ text }) => text));
-    const added = found.filter(({ text }) => !before.has(text));
+    const added = found.length === 0 ? [] : introduced(found, await ofClones(now), next);
     const error = added.find((problem) => isBlocking(problem, { isTargeted: true, existingIds: new Set() }));
     if (error !== undefined) throw refusal(error.code, `${error.text} Nothing was changed.`);
     return added.map((problem) => diagnosticProblem(problem, problem.text));

@@ -10,20 +10,11 @@ import { literalValue } from "../../model/cib/attribute-sets.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { agentOf, primitivesIn } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
+import { mayRunRelease } from "../../model/node-releases.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
-import { quorumRequestOf } from "../../model/records/quorum.ts";
-import { RELEASE } from "../../model/status/nodes.ts";
 
 /** The releases whose agents reject the parameter. */
 const OLDER_RELEASE = /^0\.[0-2]\./;
-
-/** Whether any node, including remote and offline nodes, may run a release that rejects the parameter. */
-function mayHaveOlderNode(cib: Element): boolean {
-  const isUnknown = (id: number) => nodeState(cib, `${id}`)?.attributes[RELEASE] === undefined;
-  if (quorumRequestOf(cib)?.unreported.some(isUnknown)) return true;
-  return nodeStates(cib).some(({ attributes }) => OLDER_RELEASE.test(attributes[RELEASE] ?? ""));
-}
 
 interface Addition {
   readonly parameters: Readonly<Record<string, string>>;
@@ -43,7 +34,7 @@ export function siteDefaultsFor(
   if (name === undefined || literalValue(primitive, "instance_attributes", name) !== undefined) return nothing;
 
   const former = formerOf?.(primitive);
-  if (former === undefined && mayHaveOlderNode(cib)) {
+  if (former === undefined && mayRunRelease(cib, OLDER_RELEASE)) {
     const warning = `Warning: ${idOf(primitive)} does not get ${name}=true, because a node may still run an earlier release. Set each parameter whose default differs from the service's own configuration.`;
     return { ...nothing, warnings: [warning] };
   }

@@ -1,6 +1,7 @@
 // Changes the definition of resources: parameters, operations, groups and clones.
 
 import { given } from "../../kernel/objects.ts";
+import { CHECKED_META } from "../../model/cib/agent-fingerprints.ts";
 import type { CloneMeta } from "../../model/clone-requirements.ts";
 import type { GroupPlace } from "../../model/edits/create.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
@@ -43,7 +44,7 @@ export async function updateResource(session: Session, id: string, options: Upda
     ...given({ monitor: monitor === false ? "" : monitor, advised: agent?.timeouts }),
     anyName: force,
   };
-  const needsCheck = params.length > 0 || meta.some(([name]) => name === "clone-max" || name === "promotable");
+  const needsCheck = params.length > 0 || meta.some(([name]) => CHECKED_META.has(name));
   const check = needsCheck ? checkAgents(session, force) : undefined;
   return new Change(session, { edit: (cib) => updateEdits(cib, id, update), check, force });
 }

@@ -1,4 +1,4 @@
-// Fingerprints of resources and alerts, which change only if the change could affect whether their agent can run.
+// Fingerprints of resources and alerts, which change only if a change could make them unable to run, or unsafe.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { isClone } from "./resources.ts";
@@ -6,16 +6,17 @@ import { isClone } from "./resources.ts";
 export const AGENT_SECTIONS = ["resources", "rsc_defaults", "alerts"];
 /** Elements that name an agent. */
 const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
-/** The only meta attributes that can make a resource unable to run (plugin-host/catalogue/use-check.ts). */
-const CHECKED_META = new Set(["remote-node", "clone-max", "promotable"]);
+const PROMOTION_META = new Set(["promotable", "promoted-max", "master-max"]);
+/** The only meta attributes that can make a resource unable to run, or unsafe (plugin-host/catalogue/use-check.ts). */
+export const CHECKED_META: ReadonlySet<string> = new Set(["remote-node", "clone-max", ...PROMOTION_META]);
 
 /** The fingerprints of `configuration`, by id. Subtrees that it shares with `other` are skipped. */
 export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {
   // `clone` is the checked part of the enclosing clone, or null outside a clone.
   const prints = new Map<string, string>();
   const visit = (element: Element, clone: unknown): void => {
-    // A clone may get `promotable` from the defaults, or from a set of another resource.
-    if (AGENT_USERS.has(element.name) || element.attributes["name"] === "promotable")
+    // A clone may get its options of promotion from the defaults, or from a set of another resource.
+    if (AGENT_USERS.has(element.name) || PROMOTION_META.has(element.attributes["name"] ?? ""))
       prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
     const inner = isClone(element)
       ? [element.name, ...childrenNamed(element, "meta_attributes").flatMap(checkedPart)]

@@ -35,6 +35,7 @@ export type ParameterDescription = Immutable<Static<typeof parameterSchema>>;
 export const traitsSchema = Type.Object({
   stateless: Type.Optional(Type.Boolean()),
   passive: Type.Optional(Type.Boolean()),
+  singlePrimary: Type.Optional(Type.Boolean()),
   supplies: Type.Optional(Type.Enum(["address", "device", "mount", "service"])),
   addressParameter: Type.Optional(Type.String()),
   interfaceParameter: Type.Optional(Type.String()),

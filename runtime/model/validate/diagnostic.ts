@@ -90,3 +90,8 @@ export class Diagnostics {
 export function shownValue(name: string, value: string): string {
   return `${name}="${value.length > 80 ? `${value.slice(0, 80)}…` : value}"`;
 }
+
+/** The text of an `unsafe-setting`. Only its first word has the id, so it can be followed across a rename. */
+export function unsafeText(id: string, reason: string): string {
+  return `"${id}" has an unsafe setting. ${reason}`;
+}

@@ -192,9 +192,9 @@ async function validatePlugin(call: ResourceCall, { resource, parameters }: Subj
     session === undefined
       ? await checkUse(configuration, bundledManifest)
       : (await session.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
-  // Keep only the primitive's problems: not those of the whole cluster, nor what the plugin requires of its clone.
+  // Keep only what keeps the primitive from running: no problem of the whole cluster or of its clone, and no risk.
   const texts = problems
-    .filter(({ code, path }) => path.includes("/primitive") && code !== "clone-meta")
+    .filter(({ code, path }) => path.includes("/primitive") && code !== "clone-meta" && code !== "unsafe-setting")
     .map(({ text }) => `${text}\n`);
   return { code: texts.length === 0 ? 0 : OCF.notConfigured, reason: "", stdout: "", stderr: texts.join("") };
 }

@@ -19,6 +19,7 @@ import { API_VERSIONS, apiProblem, isRunnableApi } from "./api-version.ts";
 import { rebuildParameters } from "./parameter-schema.ts";
 import { readDuration, readParameters } from "./parameters.ts";
 import { summarize } from "./summary.ts";
+import { type DeclaredSetting, readUnsafeSettings } from "./unsafe-settings.ts";
 
 /** A plugin as data. Its functions are called by name, in its process. */
 export interface Manifest extends AgentTraits {
@@ -38,6 +39,7 @@ export interface Manifest extends AgentTraits {
   readonly functions: readonly string[];
   readonly device?: DeviceTraits;
   readonly traits?: Traits;
+  readonly unsafe?: readonly DeclaredSetting[];
   /** A message for each unknown member of its definition. Absent if there are none. */
   readonly warnings?: readonly string[];
 }
@@ -223,6 +225,9 @@ function readDefinition(kind: PluginKind, spec: unknown, functions: Set<string>)
     memoryLimitMiB,
     functions: [...functions].sort(),
     ...given({ traits: readTraits(kind, spec["traits"], contract.parameters) }),
+    ...given({
+      unsafe: readUnsafeSettings(spec["unsafe"], contract.parameters, kind === "alert" ? ["recipient"] : []),
+    }),
     ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
     ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
   };

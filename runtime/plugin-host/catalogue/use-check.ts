@@ -6,8 +6,7 @@ import type { AgentMetadata } from "../../formats/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { parametersByNode } from "../../model/cib/node-attributes.ts";
-import { agentOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { agentOf, readResource } from "../../model/cib/resources.ts";
 import {
   type Abilities,
   clonedIn,
@@ -18,7 +17,6 @@ import {
 } from "../../model/clone-requirements.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
-import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { type Diagnostic, Diagnostics, type Place } from "../../model/validate/diagnostic.ts";
 import { type Found, foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
@@ -35,6 +33,7 @@ import type { Manifest } from "./manifest.ts";
 import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
 import { missingParameters, parameterProblem } from "./parameters.ts";
 import { needsPacemaker, replacementOf } from "./replacements.ts";
+import { checkAlertSafety, checkResourceSafety, effectiveParameters, type SafetyCheck } from "./safety-check.ts";
 
 /** Resolves to a plugin's manifest, or to the reason why there is none. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
@@ -53,20 +52,21 @@ const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "no
 /** The operations of promotion and migration. */
 const OPTIONAL_OPERATIONS = ["promote", "demote", "migrate_to", "migrate_from"];
 
-/** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */
+/** Finds the agents, devices, parameters and operations of a <configuration> that cannot run, or are unsafe. */
 export async function checkUse(
   configuration: Element,
   lookup: Lookup,
   installed: AgentLookup = async () => "It is not known which agents are installed here.",
   fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
   transport?: string,
+  hasOlderNodes = false,
 ): Promise<Diagnostic[]> {
   const problems = new Diagnostics();
   const above = { parent: undefined, name: "cib", id: undefined };
   const survey = surveyConfiguration(configuration, above, new Diagnostics("errors"));
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
-  const checking = { survey, problems, pace };
+  const checking = { survey, problems, pace, cib, hasOlderNodes };
 
   for (const found of foundNamed(survey, "bundle")) await checkBundle(found, installed, problems);
   for (const found of foundNamed(survey, "primitive")) {
@@ -85,6 +85,7 @@ export async function checkUse(
     else if (manifest !== undefined) {
       const recipients = childrenNamed(element, "recipient").map((recipient) => ({ element: recipient }));
       checkDeprecations(found, [found, ...recipients], manifest, checking);
+      checkAlertSafety(found, manifest, checking);
     }
   }
 
@@ -107,7 +108,7 @@ async function checkPrimitive(
     installed,
     transport,
   }: { readonly lookup: Lookup; readonly installed: AgentLookup; readonly transport: string | undefined },
-  checking: CheckState,
+  checking: CheckState & SafetyCheck,
 ): Promise<void> {
   const { survey, problems } = checking;
   const { element, place } = found;
@@ -165,6 +166,7 @@ async function checkPrimitive(
 
   await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
   checkDeprecations(found, owners, manifest, checking);
+  checkResourceSafety(found, manifest, checking);
   if (kind !== "resource-agent") return;
   for (const owner of owners) await checkOperations(owner, agent, checking);
   checkClone(found, cib, manifest, problems);
@@ -228,28 +230,14 @@ function checkClone({ element, place }: Found, cib: Element, manifest: Manifest,
   const { cloneMeta, exclusive } = manifest;
   if (cloneMeta === undefined && exclusive === undefined) return;
 
-  const moment = momentNow();
-  const configuration = configurationAt(cib, moment);
-  const cloned = clonedIn(configuration).get(element.attributes["id"] ?? "");
+  const cloned = clonedIn(configurationAt(cib, momentNow())).get(element.attributes["id"] ?? "");
   if (cloned === undefined) return;
 
   const lacking = cloneMetaProblem(cloned, cloneMeta);
   if (lacking !== undefined) problems.add("warning", "clone-meta", place, lacking);
 
   if (exclusive === undefined) return;
-  const defaults = Object.entries(manifest.parameters.properties).flatMap(([name, schema]) =>
-    "default" in schema ? [[name, String(schema.default)] as const] : [],
-  );
-  const byNode = [...(parametersByNode(cib, moment, cloned.primitive)?.values() ?? [])];
-  const written = byNode.length > 0 ? byNode : [readParameters(cloned.primitive, configuration.input)];
-  const renames = renamesOf(manifest.parameters);
-  const refusal = exclusiveProblem(
-    cloned,
-    exclusive,
-    written.map(
-      (values) => new Map([...defaults, ...Object.entries(withCurrentNames(Object.fromEntries(values), renames))]),
-    ),
-  );
+  const refusal = exclusiveProblem(cloned, exclusive, effectiveParameters(cib, cloned.primitive, manifest));
   if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
 }
 

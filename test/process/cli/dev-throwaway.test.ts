@@ -19,7 +19,7 @@ const skip = requires("namespaces", "overlays");
 
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
-  name: "marker", summary: "A file", parameters: Type.Object({ file: Type.String() }), permissions: { read: ["{file}"], write: ["{file}"] },
+  name: "marker", summary: "A file", exclusive: { reason: "It is a test" }, parameters: Type.Object({ file: Type.String() }), permissions: { read: ["{file}"], write: ["{file}"] },
   monitor: async ({ fs, params }) => ((await fs.readText(params.file)) === undefined ? "stopped" : "running"),
   start: ({ fs, params }) => fs.writeText(params.file, ""),
   stop: ({ fs, params }) => fs.remove(params.file),

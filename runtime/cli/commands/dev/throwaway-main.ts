@@ -2,8 +2,8 @@
 // channel to the command closes, however the command has ended, it stops the resources and the node, and removes the
 // directory. Its exit code says whether that went cleanly.
 
+import { setUnfenced } from "../../../client/cluster/unfenced.ts";
 import { connectApi } from "../../../client/connection.ts";
-import { setProperty } from "../../../client/options.ts";
 import { createSession } from "../../../client/session.ts";
 import { errorText } from "../../../os/errors.ts";
 import { poll } from "../../../os/poll.ts";
@@ -26,11 +26,14 @@ function report(startup: Startup): void {
   process.send?.(startup, () => undefined);
 }
 
-/** With fencing enabled, a cluster without a fence device starts nothing. A single node has no other node to fence. */
+/**
+ * With fencing enabled, a cluster without a fence device starts nothing. A single node has no other node to fence. The
+ * forced unfenced mode also admits `exclusive` agents, which `stonith-enabled=false` alone does not.
+ */
 async function disableFencing({ socketPath }: DemoNode): Promise<void> {
   const connection = await connectApi(socketPath);
   try {
-    await setProperty(createSession(connection, "systole dev"), "stonith-enabled", "false").apply();
+    await setUnfenced(createSession(connection, "systole dev"), true, { force: true }).apply();
   } finally {
     connection.close();
   }

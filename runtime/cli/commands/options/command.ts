@@ -8,7 +8,7 @@ const handlers = () => import("./handlers.ts");
 const options = () => import("../../../client/options.ts");
 
 const ONE = "only this one; its value alone is printed";
-const ANY_NAME = "accept unknown names";
+const ANY_NAME = "accept unknown names and unsafe settings";
 
 export const propertyCommand = commandGroup("property", "manage cluster properties", [
   readVerb("list", "show all properties: meaning, allowed values and current value", [

@@ -7,6 +7,7 @@
 import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { agentDiagnostics } from "../../../client/change/agent-check.ts";
 import { Change } from "../../../client/change/change.ts";
 import { carriedState } from "../../../client/cib/carried-state.ts";
 import { replaceConfiguration } from "../../../client/cib/document.ts";
@@ -17,6 +18,7 @@ import { readStatus } from "../../../client/read-status.ts";
 import type { Session } from "../../../client/session.ts";
 import { parseXml } from "../../../formats/xml.ts";
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
+import { configurationOf } from "../../../kernel/cib/rebase.ts";
 import { mapChildren } from "../../../model/cib/sections.ts";
 import { propertyEdits } from "../../../model/edits/cluster.ts";
 import { plan } from "../../../model/edits/plan.ts";
@@ -268,7 +270,11 @@ async function load(session: Session, snapshot: Snapshot, wasInMaintenance: bool
   }
 
   const cib = wasInMaintenance ? cibOf(snapshot) : withHold(cibOf(snapshot));
-  await (await replaceConfiguration(session, cib, { source: "Pacemaker's CIB" })).apply({ reason: "migration" });
+  // Its services run already, so their unsafe settings are not new.
+  const problems = await agentDiagnostics(session, configurationOf(cib));
+  const force =
+    problems.some(({ code }) => code === "unsafe-setting") && problems.every(({ severity }) => severity !== "error");
+  await (await replaceConfiguration(session, cib, { source: "Pacemaker's CIB", force })).apply({ reason: "migration" });
 }
 
 /** Gives the `maintenance-mode` property the id `HOLD_ID`, which marks the maintenance as the migration's. */

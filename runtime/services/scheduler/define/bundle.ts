@@ -20,7 +20,7 @@ import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
 import { type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
 import { errorIn } from "./problems.ts";
-import { clonePoolOf, settingsOf } from "./settings.ts";
+import { clonePoolOf, settingsOf, withSinglePrimary } from "./settings.ts";
 
 const ADDRESS_AGENT = { class: "ocf", provider: "heartbeat", type: "IPaddr2" };
 const MONITOR = { name: "monitor", interval: "60s" };
@@ -41,7 +41,7 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
     return errorIn(id, "bundle-without-network", text);
   }
 
-  const pool = poolOf(resource, engine, network);
+  const pool = withSinglePrimary(poolOf(resource, engine, network), resource, environment.configuration);
   const hosts = replicaHosts(config, engine);
   const blueprint = { bundle: config, engine, network, hasContent: inner !== undefined, hosts };
   const content = inner && primitiveOf(environment, inner, { cloned: true, promotable: pool.promotable });

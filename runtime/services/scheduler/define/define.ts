@@ -24,7 +24,7 @@ import {
   sizeProblems,
   unknownKind,
 } from "./problems.ts";
-import { clonePoolOf, settingsOf } from "./settings.ts";
+import { clonePoolOf, settingsOf, withSinglePrimary } from "./settings.ts";
 
 /** The agent classes that take parameters. */
 const PARAMETERIZED = new Set(["ocf", "stonith"]);
@@ -189,7 +189,8 @@ function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefi
 
   const canBeUnique = primitivesWithin(content).every(({ agent }) => PARAMETERIZED.has(agent.class));
   const settings = settingsOf(reading.environment, meta, position);
-  return { kind: "clone", id, element: config, meta, settings, content, pool: clonePoolOf(meta, canBeUnique) };
+  const pool = withSinglePrimary(clonePoolOf(meta, canBeUnique), resource, reading.environment.configuration);
+  return { kind: "clone", id, element: config, meta, settings, content, pool };
 }
 
 /** Appends the connections of guest nodes. A cloned machine cannot be one, because its copies would share a name. */

@@ -1,5 +1,8 @@
 // The meaning of meta attributes: a resource's settings and a clone's pool, with their defaults.
 
+import type { Element } from "../../../kernel/cib/element.ts";
+import { agentOf, type ConfiguredResource, primitivesOf } from "../../../model/cib/resources.ts";
+import { traitsOf } from "../../../model/plugins/traits.ts";
 import { FOLLOW_CARRIER } from "../../../model/records/carrier.ts";
 import { strayCopyNode } from "../../../model/records/patch-turn.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -80,6 +83,12 @@ function requirementOf({ properties, usesUnfencing }: Environment, meta: Values,
   if (written !== undefined) return written;
   if (traits.isRemote === true) return "quorum";
   return usesUnfencing ? "unfencing" : "fencing";
+}
+
+/** Limits a pool to one promoted instance if an agent in it allows no more. Such a `promoted-max` is old, or forced. */
+export function withSinglePrimary(pool: Pool, resource: ConfiguredResource, configuration: Element): Pool {
+  const allowsOne = (primitive: ConfiguredResource) => traitsOf(agentOf(primitive), configuration).singlePrimary;
+  return pool.promotedMax > 1 && primitivesOf(resource).some(allowsOne) ? { ...pool, promotedMax: 1 } : pool;
 }
 
 /** `canBeUnique`: every agent inside takes parameters, and so can tell two copies on one node apart. */
