@@ -160,7 +160,7 @@ export interface ResourcePaths {
   readonly images?: Readonly<Record<string, string>>;
   /**
    * The directories, files and devices that hold the service's state, and that it needs after a failover. The agent
-   * needs no permission to list them. The cluster warns of those that are local to a node.
+   * needs no permission to list them. A service stays on its node while one of them is local to it.
    */
   readonly data?: readonly string[];
   /** Data that the instances of a clone replicate among themselves. Outside a clone, it counts as `data`. */

@@ -330,7 +330,12 @@ async function copyAgain(ctx: Ctx): Promise<string> {
 export default defineResourceAgent({
   name: "postgresql",
   summary: "PostgreSQL with one primary and standbys",
-  traits: { supplies: "service", packagedUnits: "postgresql", siteDefaultsParameter: "siteDefaults" },
+  traits: {
+    singlePrimary: true,
+    supplies: "service",
+    packagedUnits: "postgresql",
+    siteDefaultsParameter: "siteDefaults",
+  },
   parameters,
   permissions,
   reloadable: ["addresses", "synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],

@@ -215,6 +215,7 @@ export default defineResourceAgent({
   name: "redis",
   summary: "Redis with one primary and replicas",
   traits: {
+    singlePrimary: true,
     supplies: "service",
     packagedUnits: "redis-server redis valkey-server valkey",
     siteDefaultsParameter: "siteDefaults",

@@ -14,6 +14,7 @@ import { given } from "../kernel/objects.ts";
 import { FEATURE_LEVEL, FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
+import { mayRunRelease } from "../model/node-releases.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { twoNodesProblems } from "../model/two-nodes.ts";
 import type { Diagnostic } from "../model/validate/diagnostic.ts";
@@ -286,10 +287,11 @@ async function findProblems(
   const manifests = await withPluginErrors(
     Promise.all(candidates.map((sha512) => deps.plugins.trust.versions.manifestOf(sha512))),
   );
+  const hasOlderNodes = mayRunRelease(deps.host.cib, /^0\.[0-4]\./);
   return [
     ...foreignManagerProblems(configuration),
     ...unknownSecretProblems(configuration, deps.host.cib),
-    ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests)),
+    ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests, hasOlderNodes)),
   ];
 }
 

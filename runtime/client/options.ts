@@ -8,6 +8,7 @@ import {
 } from "../model/edits/conditional-defaults.ts";
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
+import { BINDING_PREFIX } from "../model/records/data-bindings.ts";
 import { PATCH_PROPERTY } from "../model/records/patch-turn.ts";
 import { RULES_PROPERTY } from "../model/records/quorum.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
@@ -49,6 +50,7 @@ export async function getProperties(
     name.startsWith(REMOTE_STOP.name) ||
     name.startsWith(FORMER_CONTAINERS.name) ||
     name.startsWith(CREATION.name) ||
+    name.startsWith(BINDING_PREFIX) ||
     name === PATCH_PROPERTY ||
     [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name, PROOFS.name].some((prefix) =>
       name.startsWith(prefix),

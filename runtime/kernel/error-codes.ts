@@ -89,7 +89,10 @@ export const ERROR_CODES = {
   "needs-process": ["usage", "The node does not run this call of a Pacemaker tool. The caller runs it in a process."],
   stopping: ["unavailable", "The node is shutting down and accepts no new requests."],
   // Web console
-  "tls-required": ["usage", "The console listens on an address other than loopback only with a certificate."],
+  "tls-required": [
+    "usage",
+    "The console or a new arbiter listens on an address other than loopback only with a certificate.",
+  ],
   "foreign-origin": ["permission", "The request names another host, or comes from another web site."],
   "login-required": ["permission", "The browser is not logged in."],
   "session-ended": ["permission", "The console does not know the browser's session."],

@@ -61,16 +61,12 @@ export const FEATURES = {
   strayChecks: 8,
   /** `wantsCodes` in a health check. */
   machineCodes: 8,
-  /** A node reads its own cut-off mark and ends, and checks its key before it registers again. */
-  ownCutOff: 8,
   /** `code` in a query of events. */
   eventsByCode: 8,
   /** `plugin` in the events of a subscription. */
   pluginOfEvent: 8,
   /** The members of a survey that `withoutDetails` removes. */
   surveyDetails: 8,
-  /** A node tells another the faults that it knows. */
-  knownFaults: 8,
   /** A coordinator ends a standby or a maintenance that has a lifetime, and a node runs a monitor on request. */
   lifetimes: 8,
   /** A node changes its log level on request. */

@@ -59,6 +59,7 @@ export function createMachine(
       schedule: timedSchedule,
       plansInBackground: (cib) => planner.usesThread(cib),
       hasIdleAgents: true,
+      hasSurveys: true,
       md5Hex,
       cluster: config.cluster,
       random: Math.random,

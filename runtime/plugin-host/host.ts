@@ -244,9 +244,16 @@ function openStates({ bootMemory }: PluginHostOptions, directory: string) {
 }
 
 function checkerOf({ lookup, installed }: AgentSources, fenceAgent: FenceAgentLookup): PluginHost["check"] {
-  return async (configuration, transport, candidates = []) => {
+  return async (configuration, transport, candidates = [], hasOlderNodes = false) => {
     const { checkUse, preferring } = await import("./catalogue/use-check.ts");
-    return await checkUse(configuration, preferring(candidates, lookup), installed, fenceAgent, transport);
+    return await checkUse(
+      configuration,
+      preferring(candidates, lookup),
+      installed,
+      fenceAgent,
+      transport,
+      hasOlderNodes,
+    );
   };
 }
 

@@ -276,9 +276,15 @@ export interface PluginHost {
   hintFor(name: string): Promise<string>;
   /**
    * Finds what in a <configuration> cannot run on this node. `transport` is the name of the cluster's backend. Each of
-   * `candidates` is checked in place of the current plugin of its name.
+   * `candidates` is checked in place of the current plugin of its name. `hasOlderNodes`: a node may still run the
+   * previous release.
    */
-  check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Diagnostic[]>;
+  check(
+    configuration: Element,
+    transport?: string,
+    candidates?: readonly Manifest[],
+    hasOlderNodes?: boolean,
+  ): Promise<readonly Diagnostic[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
   /** Replaces the arbiter that calls go to. */

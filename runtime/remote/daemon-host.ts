@@ -126,6 +126,7 @@ export class DaemonHost {
       case "plugins":
         if (id !== this.#ownerId) break;
         owner.use(connection.link);
+        cluster.useRecords(message.lock);
         plugins.trust.lockChanged(lockCib(message.lock));
         plugins.keepReady(message.agents.map((name) => ({ kind: "resource-agent", name })));
         break;

@@ -20,6 +20,7 @@ import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { holdOf } from "../model/records/cluster-stop.ts";
 import { withCreations } from "../model/records/creations.ts";
+import { withBindingsFollowing } from "../model/records/data-bindings.ts";
 import { withoutEndedLifetimes } from "../model/records/lifetimes.ts";
 import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
@@ -93,7 +94,7 @@ function guardConfiguration(
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
   const kept = withoutEndedLifetimes(keepSafetyState(wanted, previous, mayChange).cib);
-  const completed = withNewResources(previous, withActivations(previous, kept));
+  const completed = withNewResources(previous, withActivations(previous, withBindingsFollowing(previous, kept)));
   return withoutOutdatedResults(previous, withCreations(previous, completed, epochMs));
 }
 

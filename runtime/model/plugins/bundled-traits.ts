@@ -29,12 +29,14 @@ export const BUNDLED_TRAITS: Readonly<Record<string, KnownTraits>> = {
     defaults: { attribute: "pingd" },
   },
   "ocf:systole:postgresql": {
+    singlePrimary: true,
     supplies: "service",
     packagedUnits: "postgresql",
     siteDefaultsParameter: "siteDefaults",
     defaults: { siteDefaults: "false" },
   },
   "ocf:systole:redis": {
+    singlePrimary: true,
     supplies: "service",
     packagedUnits: "redis-server redis valkey-server valkey",
     siteDefaultsParameter: "siteDefaults",

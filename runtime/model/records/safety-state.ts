@@ -140,6 +140,9 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would name replicas as in sync that have fallen behind since.
   { of: "cluster", name: RECORD_PREFIX },
+  // An old copy would bind a service to a node that it has left since (data-bindings.ts). Without any, a restored
+  // service would start on any node.
+  { of: "cluster", name: "systole-data-", fromBackup: true },
   ERAS,
   WEB_TOKEN,
   WEB_REVOCATION,

@@ -40,7 +40,7 @@ export const deviceCommand = commandGroup("fence-device", "manage fence devices 
     .option("--meta <name=value>", "a meta attribute; without a value it is deleted", collect)
     .option("--monitor <interval>", "monitor interval")
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
-    .option("--force", "accept unknown names")
+    .option("--force", "accept unknown names and unsafe settings")
     .configure(withOperationChanges)
     .runs(handlers, "updateDevice"),
   planVerb("delete", "delete a fence device", ["systole fence-device delete pdu1"])

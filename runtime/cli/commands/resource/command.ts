@@ -56,7 +56,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .runs(() => import("./logs.ts"), "showLogs"),
   planVerb("create", "add a resource, and start it", [
     "systole resource create web nginx --param configuration=/etc/nginx/site.conf --monitor 10s",
-    "systole resource create shop process --param program=/usr/bin/shop --group site",
+    "systole resource create shop process --param program=/usr/bin/shop --param user=shop --group site",
     "systole resource create mail systemd:postfix --on n1,n2",
     "systole resource create app dummy --op start timeout=2min --op monitor interval=30s on-fail=stop",
   ])
@@ -117,7 +117,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--meta <name=value>", "a meta attribute; without a value it is deleted; repeatable", collect)
     .option("--monitor <interval>", "monitor interval")
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
-    .option("--force", "accept unknown names")
+    .option("--force", "accept unknown names and unsafe settings")
     .runs(edit, "updateResource"),
   planVerb("rename", "change the id of a resource and all references to it; a service restarts, a group does not", [
     "systole resource rename web shop-web --plan",
