@@ -166,7 +166,7 @@ export interface Agents {
     readonly siteDefaults?: Flag;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
-    /** `on`: each commit waits for one standby. `preferred`: the same, but only while a standby keeps receiving. Without it, `synchronous_standby_names` counts as you set it */
+    /** `on`: each commit waits for one standby. `preferred`: the same, but only while a standby keeps receiving. `off`: none waits. Without it, `preferred`, unless you have set `synchronous_standby_names` */
     readonly synchronous?: "on" | "preferred" | "off";
     /** With asynchronous replication, a standby that may lack writes older than this is not promoted. Default: 20s */
     readonly maxLag?: Duration;

@@ -39,6 +39,12 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
       `After a failover of ${id}, the data of the former primary will be kept as a copy. Leave room for a second copy on each node. Without that room, the replica waits.`,
   },
   {
+    agents: ["ocf:systole:virtual-machine"],
+    affects: () => true,
+    describe: (id) =>
+      `If a writable disk of ${id} has cache='unsafe', the guest will boot with cache='writeback' instead, which obeys its flushes and can be slower.`,
+  },
+  {
     agents: ["ocf:systole:mariadb"],
     affects: () => true,
     describe: (id) =>
