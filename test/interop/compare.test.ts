@@ -16,7 +16,8 @@ const SITE = "/etc/nginx/conf.d/site.conf";
 test("an edit is shown and can be accepted, and a missing include is a fault", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const [first, second] = [cluster.node("n1"), cluster.node("n2")];
-  for (const node of cluster.nodes) await cluster.sh(node, `echo 'server { listen 8082; return 200; }' > ${SITE}`);
+  for (const node of cluster.nodes)
+    await cluster.sh(node, `echo 'server { listen 127.0.0.1:8082; return 200; }' > ${SITE}`);
   await followRecipe(cluster, "docs/reference/agents/nginx.md");
 
   const client = cluster.client(first);
