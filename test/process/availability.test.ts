@@ -27,6 +27,11 @@ test("the record on three nodes", async (t) => {
   const causes = async (node: ClusterNode) => (await recordOn(node)).incidents.map(({ faults }) => faults[0]?.kind);
   const isUp = async () => (await recordOn(one)).services[0]?.outages.at(-1)?.end === "recovered";
   const setLink = (value: string) => run("attribute", "set", "n2", "link", value, "--transient");
+  // The coordinator removes these records of a new service in its own time.
+  const configuration = async () =>
+    (await run("cib", "query", "--section", "configuration"))
+      .split("\n")
+      .filter((line) => !/name="systole-(data|never-run)-/.test(line));
 
   const pidFile = join(cluster.directory, "web.pid");
   await run("property", "set", "stonith-enabled", "false");
@@ -38,7 +43,7 @@ test("the record on three nodes", async (t) => {
     "a crash and a rule are unplanned, a restart is planned, and none changes the configuration",
     async () => {
       await run("resource", "restart", "web");
-      const history = await run("cib", "history", "--json");
+      const before = await configuration();
 
       const crashEpochMs = Date.now();
       process.kill(Number(readFileSync(pidFile, "utf8")), "SIGKILL");
@@ -56,7 +61,7 @@ test("the record on three nodes", async (t) => {
 
       // The restart was planned. The crash and the rule were not.
       assert.deepEqual([web.state, web.planned.outages, web.unplanned.outages], ["up", 1, 2]);
-      assert.equal(await run("cib", "history", "--json"), history);
+      assert.deepEqual(await configuration(), before);
     },
   );
 

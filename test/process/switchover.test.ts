@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
+import { operatorChanges } from "../lab/history.ts";
 import { runCommand } from "./in-process.ts";
 
 /** A promotable agent that prefers n2, then n3. It vetoes a switchover while there is a file `lag`. */
@@ -61,11 +62,11 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   await promotedOn("n2");
 
   const since = cluster.watch.events.length;
-  const history = await run("cib history --json");
+  const history = await operatorChanges(cluster.client(one));
   assert.match(await run("standby n2", 1), /n3 lags behind n2.*--force/s);
   assert.match(await run("resource move db n1 --promoted", 1), /n1 lags behind n2/);
   assert.match(await run("stop", 1, two), /n3 lags behind n2/);
-  assert.equal(await run("cib history --json"), history);
+  assert.deepEqual(await operatorChanges(cluster.client(one)), history);
 
   const outputOf = async (...words: string[]) => (await runCommand(cluster, one, ...words)).out;
   await eventually(async () => /^n3: .*n3 lags behind n2/m.test(await outputOf("doctor")), "doctor names the veto");

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { operatorChanges } from "../lab/history.ts";
 import { runCommand } from "./in-process.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
@@ -28,6 +29,7 @@ async function begin(t: Parameters<typeof Cluster.create>[0]): Promise<{
 
 test("commands on three nodes", async (t) => {
   const { cluster, one, run } = await begin(t);
+  const lastChange = async () => (await operatorChanges(cluster.client(one))).at(-1) ?? assert.fail();
 
   await t.test("a service is added, runs, and is removed without any XML", async () => {
     const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
@@ -35,7 +37,7 @@ test("commands on three nodes", async (t) => {
 
     assert.match(await run("resource", "delete", "web"), /"web" is now disabled.*\n"web" is deleted\.\n/);
     assert.doesNotMatch(await run("cib", "query", "--section", "configuration"), /"web/);
-    assert.match(await run("cib", "history", "--limit", "1"), /"web" is deleted/);
+    assert.match((await lastChange()).why, /"web" is deleted/);
   });
 
   await t.test("a restart happens in place, including dependents", async () => {
@@ -50,7 +52,7 @@ test("commands on three nodes", async (t) => {
     assert.equal(reason.text, `store is restarted on ${home}, because a restart was requested`);
     await cluster.event("api runs again", since, { code: "start-done", resource: "api", node: home });
     const texts = cluster.watch.events.slice(since).map(({ text }) => text);
-    assert.match(await run("cib", "history", "--limit", "1"), /new key \("store" will be restarted/);
+    assert.match((await lastChange()).why, /new key \("store" will be restarted/);
     assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
   });
 
@@ -59,7 +61,7 @@ test("commands on three nodes", async (t) => {
     assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
     assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);
     assert.match(await run("resource", "list"), /db .*Started n3\n/);
-    const [standby = ""] = /^\d+/.exec(await run("cib", "history", "--limit", "1")) ?? [];
+    const standby = `${(await lastChange()).number}`;
     assert.match(await run("cib", "undo", standby, "--plan"), /^db: .* of downtime/m);
     await run("constraint", "add", "db never-on n3", "--wait");
     assert.match(await run("resource", "list"), /db .*Stopped/);
