@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
@@ -19,7 +19,8 @@ export default defineResourceAgent({
   paths: ({ node }) => ({ data: [node === "n1" ? "/dev/shm/shop" : "/shop"] }),
 });`;
 
-test("a service starts only on the node with its data, until a move accepts the loss", async (t) => {
+/** Three nodes, and a service that is bound to n1. Commands go to n2. */
+async function begin(t: TestContext) {
   const cluster = await Cluster.create(t);
   const [n1, n2, n3] = cluster.nodes;
   assert.ok(n1 && n2 && n3);
@@ -48,6 +49,11 @@ test("a service starts only on the node with its data, until a move accepts the 
   await run("resource create shop shop --wait");
   assert.equal(await cluster.runs(n2, "shop"), "n1");
   await eventually(async () => (await attempt("resource move shop n2 --plan")).code !== 0, "a refusal");
+  return { cluster, n1, n2, n3, attempt, run, waits };
+}
+
+test("a service starts only on the node with its data, until a move accepts the loss", async (t) => {
+  const { cluster, n1, n2, n3, attempt, run, waits } = await begin(t);
   assert.match(await run("standby n1 --plan"), /shop stays with its data on n1/);
 
   await cluster.powerOff(n1);
@@ -68,4 +74,20 @@ test("a service starts only on the node with its data, until a move accepts the 
   await run("resource move shop n2 --accept-loss --yes");
   assert.equal(await cluster.runs(n2, "shop"), "n2");
   await eventually(async () => (await attempt("resource move shop n1 --plan")).code !== 0, "n1 has old data");
+});
+
+test("the commands that take a node away name the service whose data it has", async (t) => {
+  const { cluster, n1, n2, n3, attempt, run } = await begin(t);
+  const patched = await cluster.systole(n1, "patch", "--", "true");
+  assert.notEqual(patched.code, 0);
+  assert.match(patched.out + patched.err, /shop stays with its data on n1.*--accept-loss/s);
+
+  const stopped = await cluster.systole(n1, "stop");
+  assert.match(stopped.out + stopped.err, /shop waits for n1/);
+  await cluster.together(n2, n3);
+  assert.match(await run("member remove n1"), /shop stays with its data on n1.*--accept-loss/s);
+
+  await eventually(async () => /the machine that was n1/.test((await attempt("status")).out), "shop still waits");
+  await run("resource move shop n2 --accept-loss --yes");
+  assert.equal(await cluster.runs(n2, "shop"), "n2");
 });

@@ -7,6 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
+import { boundOnlyTo } from "../../model/records/data-bindings.ts";
 import { lockableServices } from "../../model/records/shutdown-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -52,6 +53,8 @@ export interface StoppingNode {
   readonly leftRunning: readonly string[];
   /** The services that stop and wait for the node (shutdown-lock). */
   readonly locked: readonly string[];
+  /** Those that wait for it because it alone has their data. */
+  readonly bound: readonly string[];
   /**
    * Waits until the other nodes know of the stop, so that the next stop counts this node as gone. False if that is not
    * seen within seconds.
@@ -79,7 +82,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
     isWaiting,
     isInMaintenance: report !== undefined && isInMaintenance(report),
     leftRunning: kept,
-    locked: cib === undefined ? [] : lockableOn(cib, node).filter((id) => !kept.includes(id)),
+    ...(cib === undefined ? { locked: [], bound: [] } : waitingFor(cib, node, kept)),
     async announced() {
       const report = await awaitAnnouncement(session);
       return report === undefined || isAnnounced(report);
@@ -99,10 +102,12 @@ function isInMaintenance(report: StatusReport): boolean {
   return maintenance || nodes.some((node) => node.name === report.node.name && node.maintenance);
 }
 
-function lockableOn(cib: Element, node: string): string[] {
+function waitingFor(cib: Element, node: string, kept: readonly string[]): Pick<StoppingNode, "locked" | "bound"> {
   const lockable = lockableServices(configurationAt(cib, momentNow()));
   const nodeId = configuredNodes(cib).find(({ attributes }) => attributes["uname"] === node)?.attributes["id"];
-  return activeResources(cib, nodeId ?? "").filter((id) => lockable.has(id));
+  const stopped = activeResources(cib, nodeId ?? "").filter((id) => !kept.includes(id));
+  const bound = boundOnlyTo(cib, momentNow(), node).flatMap(({ id }) => (stopped.includes(id) ? id : []));
+  return { locked: stopped.filter((id) => lockable.has(id) && !bound.includes(id)), bound };
 }
 
 async function warnOfStop(

@@ -9,7 +9,9 @@ import { blocks, type Problem, problemLine } from "../../advice/problem.ts";
 import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { faultProblem, problem, restated } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { standbyEdits } from "../../model/edits/cluster.ts";
+import { bindingText, boundOnlyTo, releaseText } from "../../model/records/data-bindings.ts";
 import { cloneOf, runnableOn, targetsOn } from "../../model/records/preflight/targets.ts";
 import { isChecked, preflightOf } from "../../model/records/preflight.ts";
 import { reportAttribute } from "../../model/records/resource-report.ts";
@@ -113,6 +115,12 @@ export function configurationObstacle({ now, node, moment }: State): Obstacle | 
 
   const [fault] = restartFaults(now.cib, moment, [node], servicesOn(now, node));
   if (fault !== undefined) return final(faultProblem(fault));
+
+  const bound = boundOnlyTo(now.cib, moment, node).find(({ id }) => servicesOn(now, node).includes(baseId(id)));
+  if (bound !== undefined)
+    return final(
+      problem("node-needed", `${bound.id} ${bindingText(bound)}. Stop it first. ${releaseText(bound)}`, bound.id),
+    );
 
   // One test for each other node: whether a resource may run there. "lasting" ignores the bans that may end by
   // themselves, and those of moves.

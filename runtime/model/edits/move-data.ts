@@ -8,17 +8,16 @@ import type { Moment } from "../cib/moment.ts";
 import { baseId, primitiveIds } from "../cib/resources.ts";
 import { prerequisitesOf } from "../dependencies.ts";
 import {
-  type BoundService,
   bindingEdit,
   bindingText,
+  boundOnlyTo,
   boundServices,
   type DataBinding,
   recordedBindings,
   releaseText,
 } from "../records/data-bindings.ts";
-import { LocalData } from "../records/preflight/local-data.ts";
 import { type MoveOptions, moveConstraint, moveEdits, onlyNodeOf } from "./move.ts";
-import { allNodes, type EditResult, findAnyNode, findResource, withCautions } from "./plan.ts";
+import { type EditResult, findAnyNode, findResource, withCautions } from "./plan.ts";
 
 export interface DataMoveOptions extends MoveOptions {
   readonly acceptLoss?: boolean;
@@ -37,14 +36,10 @@ export function dataMoveEdits(cib: Element, id: string, options: DataMoveOptions
 
   const to = options.to === undefined ? undefined : node.name;
   const isCarried = carriedBy(cib, primitiveIds(place.element));
-  const data = new LocalData(cib, moment);
-  const isStranded = ({ resource, lacking, node: home }: BoundService): boolean => {
-    if (to !== undefined) return lacking.includes(to);
-    const others = allNodes(cib).filter(({ name }) => name !== home && data.mayRun(resource, name));
-    return home === node.name && others.length > 0 && others.every(({ name }) => lacking.includes(name));
-  };
-
-  const stranded = [...boundServices(cib, moment).values()].filter((bound) => isCarried(bound.id) && isStranded(bound));
+  const lackedByTarget = (target: string) =>
+    [...boundServices(cib, moment).values()].filter(({ lacking }) => lacking.includes(target));
+  const bound = to === undefined ? boundOnlyTo(cib, moment, node.name) : lackedByTarget(to);
+  const stranded = bound.filter((one) => isCarried(one.id));
   const [first] = stranded;
   if (options.acceptLoss !== true) {
     if (first === undefined) return move;

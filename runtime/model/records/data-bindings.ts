@@ -16,10 +16,11 @@ import { lastWritten, type Moment } from "../cib/moment.ts";
 import { agentOf, baseId, type ConfiguredResource, readParameters } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
+import { allNodes } from "../edits/plan.ts";
 import { checksumOf } from "../values/checksum.ts";
 import { tryParseJson } from "../values/text.ts";
 import { configuredServices } from "./never-run.ts";
-import { isDeclaredLocal, pathList, withDeclaration } from "./preflight/local-data.ts";
+import { isDeclaredLocal, LocalData, pathList, withDeclaration } from "./preflight/local-data.ts";
 import { locationSchema } from "./preflight/survey.ts";
 import { hasMovingData } from "./preflight/targets.ts";
 import { primitivesById } from "./preflight.ts";
@@ -99,6 +100,16 @@ export function boundServices(cib: Element, moment: Moment): Map<string, BoundSe
     if (paths.length > 0) bound.set(id, { ...binding, paths, id, resource });
   }
   return bound;
+}
+
+/** The services whose data is on this node, and on no other that may run them. */
+export function boundOnlyTo(cib: Element, moment: Moment, node: string): BoundService[] {
+  const data = new LocalData(cib, moment);
+  const others = allNodes(cib).filter(({ name }) => name !== node);
+  return [...boundServices(cib, moment).values()].filter(({ resource, lacking, node: home }) => {
+    const candidates = home === node ? others.filter(({ name }) => data.mayRun(resource, name)) : [];
+    return candidates.length > 0 && candidates.every(({ name }) => lacking.includes(name));
+  });
 }
 
 /** Completes "web …", for a service that is kept off some node. */

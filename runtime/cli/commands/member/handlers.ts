@@ -15,11 +15,13 @@ import {
 import { queryCib } from "../../../client/session.ts";
 import { given } from "../../../kernel/objects.ts";
 import { referencesToAddresses, referencesToNode } from "../../../model/node-references.ts";
+import { bindingText, boundOnlyTo, releaseText } from "../../../model/records/data-bindings.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { counted } from "../../../model/values/wording.ts";
 import type { AddressRequest } from "../../../node/config/addresses.ts";
 import { createKeyFile, keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { SystoleError } from "../../../os/errors.ts";
+import { momentNow } from "../../../os/time-zone.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
@@ -180,11 +182,17 @@ export async function runReplace(io: CliIo, options: ReplaceFlags, node: string)
 }
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {
-  const done = await withClient(io, options, async (session) => {
+  const { done, bound } = await withClient(io, options, async (session) => {
     // Query before the removal, so that a failed query cannot hide that the removal has succeeded.
-    const references = referencesToNode((await queryCib(session)).cib, node);
-    return { ...(await removeMember(session, node)), references };
+    const { cib } = await queryCib(session);
+    const references = referencesToNode(cib, node);
+    return { bound: boundOnlyTo(cib, momentNow(), node), done: { ...(await removeMember(session, node)), references } };
   });
+
+  for (const one of bound) {
+    const stranded = `${one.id} ${bindingText(one)}, so no node starts it. Save that data before you erase the machine.`;
+    io.err(`Warning: ${stranded} ${releaseText(one)}\n`);
+  }
 
   const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: "systole cluster destroy" there sets them aside.`;
   const left = done.references.map((reference) => `  ${reference.text}`);

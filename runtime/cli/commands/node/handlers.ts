@@ -45,13 +45,19 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
       isInMaintenance,
       leftRunning: kept,
       locked,
+      bound,
       announced,
       settled,
     } = await withVetoHint(flags, stopNode(session, options));
 
     const keeps = `${kept.join(", ")} ${plural(kept.length, "keeps", "keep")} running, unmanaged`;
-    const waits = `${formatWaiting(locked, node)}, stopped (shutdown-lock)`;
-    const staying = [...(kept.length === 0 ? [] : [keeps]), ...(locked.length === 0 ? [] : [waits])];
+    const waits = (ids: readonly string[], why: string) =>
+      ids.length === 0 ? [] : [`${formatWaiting(ids, node)}, stopped (${why})`];
+    const staying = [
+      ...(kept.length === 0 ? [] : [keeps]),
+      ...waits(locked, "shutdown-lock"),
+      ...waits(bound, "local data"),
+    ];
     const stopping = `${[`${node} is stopping`, ...staying].join("; ")}.`;
 
     if (!flags.wait && !(await announced())) io.err(`Warning: the cluster has not recorded the stop of ${node} yet.\n`);
