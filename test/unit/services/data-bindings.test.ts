@@ -15,7 +15,7 @@ import { type DataMoveOptions, dataMoveEdits } from "../../../runtime/model/edit
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { renameResourceEdits } from "../../../runtime/model/edits/rename.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
-import { boundServices, recordedBindings } from "../../../runtime/model/records/data-bindings.ts";
+import { bindingEdit, boundServices, recordedBindings } from "../../../runtime/model/records/data-bindings.ts";
 import { BindingRule } from "../../../runtime/model/records/preflight/binding-rule.ts";
 import type { DataLocation } from "../../../runtime/model/records/preflight/survey.ts";
 import {
@@ -291,4 +291,19 @@ test("A machine that replaces the node does not count as having its data", () =>
   const edited = applyEdits(cib, [rosterEdit(roster)]);
   assert.ok(edited.ok);
   assert.deepEqual(new BindingRule(edited.cib, MOMENT).verdictOn("db")?.binding.lacking, ["n2", "n3", "n1"]);
+});
+
+test("The new machine lacks the data even if its disk has the device number of the old one", () => {
+  for (const identity of ["disk 1", "disk 4"]) {
+    const site = created();
+    for (const id of [1, 2, 3]) site.list([{ ...LOCAL, identity: `disk ${id}` }], id);
+    const binding = recordedBindings(lost(site).cib).get("db") ?? assert.fail();
+    site.change((cib) => plan([bindingEdit(cib, "db", { ...binding, lacking: ["n2", "n3", "n1"] })], ""));
+
+    site
+      .back(1)
+      .list([{ ...LOCAL, identity }], 1)
+      .pass(2 * LISTING_WAIT_MS);
+    assert.deepEqual(site.where("db"), [], identity);
+  }
 });

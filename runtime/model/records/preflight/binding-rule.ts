@@ -210,7 +210,9 @@ export class BindingRule {
       !previous.differing.includes(target) &&
       this.#isAllShared(resource, target, there) &&
       judge(current ?? []).every(isShared);
-    return hasBecomeShared ? [] : judge(previous.data).filter(isMissing);
+    // The disk of a machine that replaces the node may get the identity of the old one, if both run on one kernel.
+    const recorded = target === previous.node ? anonymous(previous.data) : previous.data;
+    return hasBecomeShared ? [] : judge(recorded).filter(isMissing);
   }
 
   #isAllShared(resource: ConfiguredResource, node: string, data: Data): boolean {
