@@ -293,6 +293,12 @@ test("A machine that replaces the node does not count as having its data", () =>
   assert.deepEqual(new BindingRule(edited.cib, MOMENT).verdictOn("db")?.binding.lacking, ["n2", "n3", "n1"]);
 });
 
+test("A node that has lacked the data still does if its disk gets the device number of the lost one", () => {
+  const site = created();
+  for (const id of [1, 2, 3]) site.list([{ ...LOCAL, identity: `disk ${id}` }], id);
+  assert.deepEqual(lostAndListed(site, [{ ...LOCAL, identity: "disk 1" }]).where("db"), []);
+});
+
 test("The new machine lacks the data even if its disk has the device number of the old one", () => {
   for (const identity of ["disk 1", "disk 4"]) {
     const site = created();

@@ -210,8 +210,8 @@ export class BindingRule {
       !previous.differing.includes(target) &&
       this.#isAllShared(resource, target, there) &&
       judge(current ?? []).every(isShared);
-    // The disk of a machine that replaces the node may get the identity of the old one, if both run on one kernel.
-    const recorded = target === previous.node ? anonymous(previous.data) : previous.data;
+    // On one kernel, another disk may get the recorded identity after a reboot or a replacement. So it clears no node.
+    const recorded = hasLacked ? anonymous(previous.data) : previous.data;
     return hasBecomeShared ? [] : judge(recorded).filter(isMissing);
   }
 
