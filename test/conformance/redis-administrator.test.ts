@@ -54,6 +54,7 @@ test("a copy that cannot be kept is not replaced, and is once it can", async (t)
   await spec.promotion?.demote(two.context());
   await two.restart({ hasSaveFailed: true });
   assert.deepEqual([two.redis.upstream, two.hasKeptData(), await two.isEligible()], [NOBODY, false, false]);
+  assert.doesNotMatch(await two.degraded(), /reinit/, "a full copy could not be saved either");
 
   two.redis.onCommand = (name) => {
     if (name === "BGSAVE") two.redis.hasSaveFailed = false;

@@ -26,6 +26,8 @@ const MIB = 1024 * 1024;
 const SNAPSHOTS_OF_ROOM = 2;
 /** Redis lets an append-only file grow to this size before it rewrites it. */
 const LOG_BYTES = 64 * MIB;
+/** No `CannotKeep`: discarding the data would not help, because a full copy has to be saved too. */
+const CANNOT_SAVE = "Redis cannot save a snapshot. If the disk is full, free some space.";
 
 /**
  * Whether the local data may have writes that the primary lacks. `position` must be in the database of the cluster's
@@ -90,7 +92,7 @@ export async function isWaitingToKeep({ state }: Ctx, { replicationId }: Reading
 export async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
   const begunMs = Date.now();
   const { isError, text } = await redis.attempt("SAVE");
-  if (isError) throw new CannotKeep(`Redis cannot save a snapshot (${text}). Is the disk full?`);
+  if (isError) throw new AgentError("generic", `Nothing was replaced (${text}). ${CANNOT_SAVE}`);
   return await linkSnapshot(ctx, redis, begunMs);
 }
 
@@ -117,7 +119,7 @@ export async function keepSnapshotInBackground(ctx: Ctx, redis: Connection, read
     return !now.isSaving;
   });
   if (!hasEnded) return false;
-  if (now.hasSaveFailed) throw new CannotKeep("Redis cannot save a snapshot. Is the disk full?");
+  if (now.hasSaveFailed) throw new AgentError("generic", CANNOT_SAVE);
 
   await linkSnapshot(ctx, redis, begunMs);
   await ctx.state.remove(SAVING);

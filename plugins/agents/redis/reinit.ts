@@ -17,8 +17,7 @@ async function keepOrDiscard(ctx: Ctx, redis: Connection): Promise<string> {
     return ` Its old data is kept in ${await keepSnapshot(ctx, redis)}.`;
   } catch (error) {
     if (!(error instanceof CannotKeep)) throw error;
-    // A server that is still saving refuses a second snapshot, whatever the room.
-    if (reading.isSaving || !(await isWaitingToKeep(ctx, reading)))
+    if (!(await isWaitingToKeep(ctx, reading)))
       throw new AgentError("generic", `Nothing was replaced: ${error.message}`);
     return " Its old data is discarded, because there is no room to keep it.";
   }
