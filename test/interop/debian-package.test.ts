@@ -279,7 +279,9 @@ test("the package depends on what the bundled plugins run", { skip: requires({ d
   assert.ok(fixed.includes("arping"));
   const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
-  const postgresqlPrograms = "postgres psql pg_basebackup pg_controldata pg_ctl pg_isready pg_rewind".split(" ");
+  const postgresqlPrograms = "postgres psql pg_basebackup pg_controldata pg_ctl pg_isready pg_rewind pg_waldump".split(
+    " ",
+  );
   // Only some plugins need these, or only with a parameter that is off by default.
   const optional: Readonly<Record<string, string>> = {
     systemctl: "systemd",

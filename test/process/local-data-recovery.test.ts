@@ -1,7 +1,7 @@
 // A service stays with its local data, on real nodes: through a crash and a blackout, until a move accepts the loss.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
@@ -76,8 +76,10 @@ test("a service starts only on the node with its data, until a move accepts the 
   await eventually(async () => (await attempt("resource move shop n1 --plan")).code !== 0, "n1 has old data");
 });
 
-test("the commands that take a node away name the service whose data it has", async (t) => {
+test("the commands that take a node away, or restore it, name the service whose data it has", async (t) => {
   const { cluster, n1, n2, n3, attempt, run } = await begin(t);
+  const file = join(cluster.directory, "backup");
+  await run(`backup ${file}`);
   const patched = await cluster.systole(n1, "patch", "--", "true");
   assert.notEqual(patched.code, 0);
   assert.match(patched.out + patched.err, /shop stays with its data on n1.*--accept-loss/s);
@@ -90,4 +92,14 @@ test("the commands that take a node away name the service whose data it has", as
   await eventually(async () => /the machine that was n1/.test((await attempt("status")).out), "shop still waits");
   await run("resource move shop n2 --accept-loss --yes");
   assert.equal(await cluster.runs(n2, "shop"), "n2");
+
+  await cluster.powerOff(n3);
+  rmSync(join(n3.directory, "state"), { recursive: true });
+  const restored = await cluster.systole(undefined, "restore", file, n3.configPath, "--json");
+  assert.deepEqual(
+    JSON.parse(restored.out)
+      .missing.filter(({ kind }) => kind === "data")
+      .map(({ name }) => name),
+    ["/dev/shm/shop"],
+  );
 });

@@ -6,6 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine, shellWords } from "../../model/command-line.ts";
 import { remoteKeyRecords, secretRecords, secretUsers, setCommand } from "../../model/records/cluster-secrets.ts";
+import { boundServices } from "../../model/records/data-bindings.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { replacementOf, rosterOf } from "../../model/records/roster.ts";
 import { PACEMAKER_SECRET } from "../../model/secrets.ts";
@@ -13,6 +14,7 @@ import { passedValues } from "../../node/config/credentials.ts";
 import { generationFile, readGeneration } from "../../node/config/generation.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { SecretFiles } from "../../node/secrets/files.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { PACEMAKER_SECRETS_DIRECTORY, referencedFile } from "../../plugin-host/manifests.ts";
 import type { Backup } from "./file.ts";
 import type { Target } from "./target.ts";
@@ -20,7 +22,7 @@ import type { Target } from "./target.ts";
 const VARIABLE_REFERENCE = "secret:env:";
 
 export interface Missing {
-  readonly kind: "key" | "generation" | "setting" | "file" | "variable" | "secret" | "plugin" | "remote-key";
+  readonly kind: "key" | "generation" | "setting" | "file" | "variable" | "secret" | "plugin" | "remote-key" | "data";
   readonly name: string;
   readonly text: string;
   /** Words in capitals are placeholders. */
@@ -42,6 +44,7 @@ export async function findMissing(target: Target, backup: Backup, cib: Element):
     ...missingSettings(target, backup),
     ...missingFiles(target),
     ...missingReferences(target, cib),
+    ...boundData(cib),
   ];
   const after = [...(await missingSecrets(target, cib)), ...(await missingPlugins(target, cib))];
 
@@ -49,6 +52,16 @@ export async function findMissing(target: Target, backup: Backup, cib: Element):
     ...before.map((item): Missing => ({ ...item, when: "before-start" })),
     ...after.map((item): Missing => ({ ...item, when: "after-start" })),
   ];
+}
+
+/** The local data of services. Its place is named on every node, because the service starts nowhere else. */
+function boundData(cib: Element): Item[] {
+  return [...boundServices(cib, momentNow()).values()].flatMap(({ id, node, paths }) =>
+    paths.map(({ path }): Item => {
+      const text = `The data of ${id}, which starts only on ${node}. Unless that machine still has it, run there`;
+      return { kind: "data", name: path, text, command: shellWords("cp", "-aT", "SOURCE", path) };
+    }),
+  );
 }
 
 /** What cannot be read counts as missing. */

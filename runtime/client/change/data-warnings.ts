@@ -19,6 +19,7 @@ import { findNodeState } from "../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { allNodes } from "../../model/edits/plan.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
+import { recordedBindings } from "../../model/records/data-bindings.ts";
 import { isPromotable, presencesIn, surveyCall } from "../../model/records/preflight/targets.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -88,7 +89,8 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
     const anchors = [resource.id, ...prerequisitesOf(after, resource.id, "anchors")];
     const allowed = members.filter(({ node }) => data.mayRun(resource, node));
     const active = anchors.flatMap((id) => allowed.filter(({ presences }) => presences.get(id) === "running"));
-    const source = active[0] ?? allowed[0];
+    const home = recordedBindings(before).get(resource.id)?.node;
+    const source = active[0] ?? allowed.find(({ node }) => node === home) ?? allowed[0];
     const risk = source && data.worstRisk(resource, source.node, names);
 
     // Warn only if a command fixes the problem. A disabled resource need not be tied to its mount yet: resources are

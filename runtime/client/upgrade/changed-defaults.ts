@@ -6,8 +6,14 @@ import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { agentOf, type ConfiguredResource, readParameters, readPrimitives } from "../../model/cib/resources.ts";
-import { isPromotable } from "../../model/records/preflight/targets.ts";
+import {
+  agentOf,
+  type ConfiguredResource,
+  isDisabled,
+  readParameters,
+  readPrimitives,
+} from "../../model/cib/resources.ts";
+import { isPromotable, mayDeclareData } from "../../model/records/preflight/targets.ts";
 import { sharedRecord } from "../../model/records/shared-record.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -19,7 +25,8 @@ interface Candidate {
 }
 
 interface ChangedDefault {
-  readonly agents: readonly string[];
+  /** Absent: all. */
+  readonly agents?: readonly string[];
   readonly affects: (candidate: Candidate) => boolean;
   /** What changes, and what the operator can do. A command in it must work while nodes run the previous release. */
   readonly describe: (id: string) => string;
@@ -59,6 +66,11 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     describe: (id) =>
       `No data directory is recorded for ${id}. Unless its option file sets datadir, it will use the server's built-in directory, which may not be /var/lib/mysql. If its data is elsewhere, set the parameter dataDirectory.`,
   },
+  {
+    affects: ({ resource, cib }) => isDisabled(resource) && !isPromotable(resource) && mayDeclareData(resource, cib),
+    describe: (id) =>
+      `${id} is stopped, so the cluster will not learn which node has its local data, if any. It stays with the node of its next start. To choose that node: systole resource move ${id} NODE`,
+  },
 ];
 
 /** A warning for each resource and each changed default that affects it. */
@@ -67,7 +79,7 @@ export function changedDefaultProblems(cib: Element): Problem[] {
   return readPrimitives(configuration).flatMap((resource) => {
     const candidate = { resource, parameters: readParameters(resource, configuration.input), cib };
     return CHANGED_DEFAULTS.filter(
-      ({ agents, affects }) => agents.includes(agentOf(resource)) && affects(candidate),
+      ({ agents, affects }) => (agents?.includes(agentOf(resource)) ?? true) && affects(candidate),
     ).map(({ describe }) => problem("default-changed", describe(resource.id), resource.id));
   });
 }

@@ -71,12 +71,19 @@ const primitive = (agent: string, parameters: Record<string, string> = {}, provi
   `<primitive id="db" class="ocf" provider="${provider}" type="${agent}"><instance_attributes id="p">${pairs("p", parameters)}</instance_attributes></primitive>`;
 const promotable = (inner: string) =>
   `<clone id="dbs"><meta_attributes id="m">${pairs("m", { promotable: "true" })}</meta_attributes>${inner}</clone>`;
+const disabled = (inner: string) =>
+  inner.replace(
+    "</primitive>",
+    `<meta_attributes id="m">${pairs("m", { "target-role": "Stopped" })}</meta_attributes>$&`,
+  );
 
 /** Each warning is recognised by a term that only its row has. */
 const CHANGED_DEFAULTS: [name: string, resources: string, terms: string[], record?: string][] = [
   ["replicated PostgreSQL", promotable(primitive("postgresql")), ["synchronous=off", "copy"]],
   ["PostgreSQL with synchronous", promotable(primitive("postgresql", { synchronous: "off" })), ["copy"]],
   ["a single PostgreSQL", primitive("postgresql"), []],
+  ["a stopped service", disabled(primitive("process")), ["local data"]],
+  ["a stopped address", disabled(primitive("ip-address")), []],
   ["replicated Redis", promotable(primitive("redis")), ["copy"]],
   ["an OCF agent of the same name", promotable(primitive("redis", {}, "heartbeat")), []],
   ["MariaDB with fixed defaults", primitive("mariadb"), ["sync_binlog"]],
