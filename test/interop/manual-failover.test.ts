@@ -42,12 +42,20 @@ test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the 
   await promotedOn(cluster, one, 2, (node) => node === "n2");
   await cluster.sh(one, findOnOld);
 
-  const byHand = (verb: string) => cluster.sh(one, `pg_ctlcluster --skip-systemctl-redirect 15 main ${verb}`);
+  /** Runs the stopped server as a primary for one commit. */
+  const writeByHand = async (node: ClusterNode, table: string) => {
+    const control = (verb: string) => cluster.sh(node, `pg_ctlcluster --skip-systemctl-redirect 15 main ${verb}`);
+    await control("start");
+    await cluster.sh(node, `runuser -u postgres -- psql -XAtqc "SELECT pg_promote() WHERE pg_is_in_recovery()"`);
+    const find = await commit(node, table);
+    await control("stop");
+    return find;
+  };
+
+  // Neither copy contains the other.
   await cluster.sh(one, "systole resource stop db-clone --yes --wait");
-  await byHand("start");
-  await pgCtl(one, "promote");
-  const findOnRival = await commit(one, "rival");
-  await byHand("stop");
+  const findOnRival = await writeByHand(one, "rival");
+  await writeByHand(two, "chosen");
   await cluster.sh(one, "systole resource start db-clone");
   const choice = "systole resource action db accept-loss --node n2";
   const status = async () => (await cluster.sh(one, "systole status")).replace(/\s+/g, " ");

@@ -90,7 +90,7 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
     const allowed = members.filter(({ node }) => data.mayRun(resource, node));
     const active = anchors.flatMap((id) => allowed.filter(({ presences }) => presences.get(id) === "running"));
     const home = recordedBindings(before).get(resource.id)?.node;
-    const source = active[0] ?? allowed.find(({ node }) => node === home) ?? allowed[0];
+    const source = active[0] ?? allowed.find(({ node }) => node === (home ?? node));
     const risk = source && data.worstRisk(resource, source.node, names);
 
     // Warn only if a command fixes the problem. A disabled resource need not be tied to its mount yet: resources are
