@@ -61,6 +61,7 @@ test("the former primary's own commit is kept and named, and without room only `
   }
   await failOverWithOwnCommit(site, second);
   await untilWaitingForRoom(site, second);
+  assert.match(await cluster.sh(second, "systole incident last --json"), /MiB are needed/);
   await cluster.sh(one, `systole resource reinit db --node ${second.name} --yes`);
   await promotedOn(cluster, one, 3);
   assert.deepEqual([sql(second, count), keptOn(site, second)], ["1000", []]);

@@ -10,7 +10,14 @@ import type {
   ServiceRecord,
 } from "../../../model/records/availability/record.ts";
 import { needsFence } from "../../../model/status/nodes.ts";
-import { type InstanceWarning, instanceWarnings, warningText } from "../../../model/status/reports.ts";
+import {
+  type Degradation,
+  degradations,
+  degradationText,
+  type InstanceWarning,
+  instanceWarnings,
+  warningText,
+} from "../../../model/status/reports.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { isFenceHeld } from "../../checks/nodes.ts";
 import { SAME_FAULT_MS } from "../availability/replay.ts";
@@ -36,6 +43,7 @@ interface Present {
   readonly busy: ReadonlySet<string>;
   readonly steps: StepFinder;
   readonly warnings: readonly InstanceWarning[];
+  readonly degraded: readonly Degradation[];
 }
 
 interface Affected {
@@ -53,6 +61,7 @@ export function incidentsOf(record: AvailabilityRecord, events: readonly History
     busy: new Set(status.resources.flatMap(busyIds)),
     steps: new StepFinder(events, status.fencingHistory, status.epochMs),
     warnings: instanceWarnings(status.resources),
+    degraded: degradations(status.resources),
   };
   const all = record.services.flatMap((service) => service.outages.map((outage) => ({ service, outage })));
   const affected = groupBy(all, ({ outage }) => outage.incident);
@@ -190,14 +199,17 @@ function downtimeOf(
 }
 
 /**
- * What the agent of a service whose primary has changed reports now, such as a kept copy. The former primary knows best.
+ * What the agent of a service whose primary has changed reports now, such as a kept copy or the wait for its room. The former primary knows best.
  * Until it is back, its successor reports for it.
  */
-function leftBehindNotes(resources: readonly AffectedResource[], { warnings }: Present): string[] {
+function leftBehindNotes(resources: readonly AffectedResource[], { warnings, degraded }: Present): string[] {
   return resources.flatMap(({ id, role, fromNode, toNode }) => {
     if (role !== "promoted" || fromNode === toNode) return [];
     const on = (name: string | undefined) =>
       warnings.find(({ resource, node }) => baseId(resource) === baseId(id) && node === name);
+    const waiting = degraded.find(({ resource, node }) => baseId(resource) === baseId(id) && node === fromNode);
+    if (waiting !== undefined) return degradationText(waiting);
+
     const warning = on(fromNode) ?? on(toNode);
     return warning === undefined ? [] : [warningText(warning)];
   });
