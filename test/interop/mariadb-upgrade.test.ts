@@ -53,7 +53,7 @@ function defineTests(): void {
     await cluster.runs(node, "old");
     assert.equal(await server(), "/var/lib/mysql/\t1");
 
-    await cluster.sh(node, `systole resource stop old --wait; ${create("new")}; systole cluster wait`);
+    await cluster.sh(node, `systole resource stop old --wait; ${create("new")} --force; systole cluster wait`);
     assert.equal(await server(), "/srv/lib/mysql/\t1");
 
     await restart("systole stop --keep-services", "", releaseProgram(RELEASE));

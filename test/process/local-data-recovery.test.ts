@@ -46,7 +46,7 @@ async function begin(t: TestContext) {
   writeFileSync(join(cluster.directory, "shop.ts"), SHOP);
   await run("property set stonith-enabled false");
   await run(`plugin add ${cluster.directory}/shop.ts --yes`);
-  await run("resource create shop shop --wait");
+  assert.equal((await runCommand(cluster, n1, "resource", "create", "shop", "shop", "--wait")).code, 0);
   assert.equal(await cluster.runs(n2, "shop"), "n1");
   await eventually(async () => (await attempt("resource move shop n2 --plan")).code !== 0, "a refusal");
   return { cluster, n1, n2, n3, attempt, run, waits };
@@ -102,4 +102,11 @@ test("the commands that take a node away, or restore it, name the service whose 
       .map(({ name }) => name),
     ["/dev/shm/shop"],
   );
+});
+
+test("a new service with local data starts on the node where it is created", async (t) => {
+  const { cluster, n1, n2, n3, run } = await begin(t);
+  await run("resource create second shop --wait");
+  await runCommand(cluster, n1, "resource", "create", "third", "shop", "--wait");
+  assert.deepEqual([await cluster.runs(n3, "second"), await cluster.runs(n3, "third")], [n2.name, n1.name]);
 });

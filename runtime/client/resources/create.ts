@@ -1,6 +1,7 @@
 // Creates resources and fence devices. The agent is checked before anything changes.
 
 import { cautions } from "../../advice/table.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
@@ -61,6 +62,18 @@ function createAsAdvised(cib: Element, resource: NewResource, advice: UnitAdvice
   return "refused" in planned ? planned : withCautions(planned, warnings);
 }
 
+/**
+ * Whether the new resource will stay on the node of its first start. If its data exists already, that is most likely
+ * where the operator works.
+ */
+async function hasLocalData(session: Session, before: Element, created: EditResult): Promise<boolean> {
+  const edited = "refused" in created ? undefined : applyEdits(before, created.edits);
+  if (!edited?.ok) return false;
+
+  const { dataWarnings } = await import("../change/data-warnings.ts");
+  return (await dataWarnings(session, { before, after: edited.cib })).some(({ code }) => code === "local-data");
+}
+
 /** A repeated request does not wait for a resource that an operator has stopped. */
 function isDisabled(cib: Element, id: string): boolean {
   return resourcePlaces(cib).has(id) && findStatus(clusterStatus(cib).resources, id)?.disabled === true;
@@ -104,7 +117,10 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
       if (existing) return existing;
 
       advice ??= await unitAdvice(session, cib, { ...resource, agent });
-      return createAsAdvised(cib, resource, advice);
+      const created = createAsAdvised(cib, resource, advice);
+      const isFree = on.length === 0 && group === undefined && clone === undefined && !disabled;
+      const isLocal = isFree && (await hasLocalData(session, cib, created));
+      return isLocal ? createAsAdvised(cib, { ...resource, home: session.hello.node }, advice) : created;
     },
     check: async (before, after) => [
       ...(await checkAgents(session, force)(before, after)),

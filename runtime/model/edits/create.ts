@@ -50,6 +50,8 @@ export interface NewResource {
   readonly disabled?: boolean;
   /** The only nodes where it may run, the preferred one first; empty for all. */
   readonly on: readonly string[];
+  /** Without `on`: the node that wins a tie for its first start. */
+  readonly home?: string;
   /** Accept unknown meta attributes. */
   readonly anyName?: boolean;
 }
@@ -239,9 +241,19 @@ export function joinGroup(
 function locationEdits(
   cib: Element,
   whole: string | undefined,
-  { on, group, clone }: NewResource,
+  { on, home, group, clone }: NewResource,
   fresh: IdMaker,
 ): { readonly edits: readonly CibEdit[]; readonly notes: readonly string[] } | Refused {
+  if (on.length === 0 && home !== undefined && whole !== undefined) {
+    const preference = element("rsc_location", {
+      id: fresh(`${whole}-prefers-${home}`),
+      rsc: whole,
+      node: home,
+      score: "1",
+    });
+    const note = `It has local data, so it prefers ${home}, where this command runs. Use --on to choose another node.`;
+    return { edits: [putConstraint(preference)], notes: [note] };
+  }
   if (on.length === 0) return { edits: [], notes: [] };
   if (whole === undefined) {
     return {

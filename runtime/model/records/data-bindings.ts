@@ -132,7 +132,8 @@ function dataChecksum(cib: Element, id: string): number | undefined {
   if (resource === undefined) return undefined;
 
   const paths = [...readParameters(resource, configuration.input)].filter(([, value]) => /(^|[\s,:=])\//.test(value));
-  return checksumOf(JSON.stringify([agentOf(resource), paths.sort()]));
+  const plain = paths.map(([name, value]) => [name, value.replace(/\b\/+(?=$|[\s,:])/g, "")]);
+  return checksumOf(JSON.stringify([agentOf(resource), plain.sort()]));
 }
 
 /** Moves the records of the primitive `from` to `to`. */

@@ -177,6 +177,11 @@ test("A backup has the binding", () => {
   assert.equal(boundServices(cib, MOMENT).get("db")?.node, "n1");
 });
 
+test("The binding of a deleted resource holds for another spelling of its directory", () => {
+  const site = lost(bound()).apply(new Site({ resources: "" }).form().cib);
+  assert.deepEqual(site.put(db({}, "/srv/db/")).where("db"), []);
+});
+
 test("The binding of a deleted resource spares another one with its id", () => {
   const site = lost(bound()).apply(new Site({ resources: "" }).form().cib);
   assert.equal(site.put(db({}, "/srv/other")).where("db").length, 1);
