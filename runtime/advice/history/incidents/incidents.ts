@@ -205,13 +205,13 @@ function downtimeOf(
 function leftBehindNotes(resources: readonly AffectedResource[], { warnings, degraded }: Present): string[] {
   return resources.flatMap(({ id, role, fromNode, toNode }) => {
     if (role !== "promoted" || fromNode === toNode) return [];
-    const on = (name: string | undefined) =>
-      warnings.find(({ resource, node }) => baseId(resource) === baseId(id) && node === name);
-    const waiting = degraded.find(({ resource, node }) => baseId(resource) === baseId(id) && node === fromNode);
-    if (waiting !== undefined) return degradationText(waiting);
-
-    const warning = on(fromNode) ?? on(toNode);
-    return warning === undefined ? [] : [warningText(warning)];
+    const isOn = (name: string | undefined) => (report: InstanceWarning | Degradation) =>
+      baseId(report.resource) === baseId(id) && report.node === name;
+    const ofFormer = [
+      ...warnings.filter(isOn(fromNode)).map(warningText),
+      ...degraded.filter(isOn(fromNode)).map(degradationText),
+    ];
+    return ofFormer.length > 0 ? ofFormer : warnings.filter(isOn(toNode)).map(warningText);
   });
 }
 
