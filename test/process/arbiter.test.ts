@@ -2,12 +2,12 @@
 // active node then dies, the other keeps waiting, because it lacks the latest changes, and reports why.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { X509Certificate } from "node:crypto";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { arbiterCertificate } from "../lab/arbiter-certificate.ts";
 import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
@@ -24,23 +24,17 @@ async function startArbiter(
   cluster: Cluster,
   directory: string,
 ): Promise<string> {
-  const [cert, key] = [join(cluster.directory, "arbiter.pem"), join(cluster.directory, "arbiter.key")];
-  const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=arbiter";
-  execFileSync("openssl", [...request.split(" "), "-keyout", key, "-out", cert], { stdio: "ignore" });
+  const { flags, fingerprint } = arbiterCertificate(cluster.directory);
 
   const [program = "", ...words] = [...(cluster.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
   const listen = `${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}`;
-  const child: ChildProcess = spawn(
-    program,
-    [...words, "arbiter", "--listen", listen, "--dir", directory, "--cert", cert, "--key", key],
-    {
-      stdio: ["ignore", "pipe", "inherit"],
-    },
-  );
+  const child: ChildProcess = spawn(program, [...words, "arbiter", "--listen", listen, "--dir", directory, ...flags], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   t.after(() => child.kill("SIGKILL"));
   assert.ok(child.stdout);
   await once(child.stdout, "data");
-  return new X509Certificate(readFileSync(cert)).fingerprint256;
+  return fingerprint;
 }
 
 /** Starts two nodes that use the arbiter. */

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { eventually } from "../eventually.ts";
+import { arbiterCertificate } from "../lab/arbiter-certificate.ts";
 import { requires } from "../lab/requires.ts";
 import { machines } from "./machines.ts";
 
@@ -94,14 +95,17 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
   assert.match((await run(1, ...init, "--arbiter", "10.99.1.3:7800")).err, /quorum\.arbiter\.parameters/);
   assert.equal(existsSync(directory(1)), false);
 
-  background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", directory(3));
+  const { flags, fingerprint } = arbiterCertificate(directory(3));
+  background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", directory(3), ...flags);
   const tokenFile = join(directory(3), "token");
   await eventually(() => existsSync(tokenFile) && readFileSync(tokenFile).length > 0, "the arbiter's token");
   const shown = await does(
     1,
     ...init,
     "--arbiter",
-    "http://10.99.1.3:7800/registers/shop",
+    "https://10.99.1.3:7800/registers/shop",
+    "--arbiter-fingerprint",
+    fingerprint,
     "--arbiter-token-file",
     tokenFile,
   );

@@ -18,6 +18,7 @@ const PUBLIC_PORTS: Readonly<Record<string, readonly string[]>> = {
   "docs/reference/agents/filesystem.md": ["*:80"],
   "docs/reference/agents/haproxy.md": ["192.0.2.10:80"],
   "docs/reference/agents/nginx.md": ["*:80"],
+  "docs/reference/agents/virtual-machine.md": ["*:7000"],
   "docs/start/tutorial.md": ["*:80"],
   "docs/start/two-node-site.md": ["*:80"],
 };

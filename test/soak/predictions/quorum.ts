@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "../../eventually.ts";
+import { arbiterCertificate } from "../../lab/arbiter-certificate.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../../lab/cluster.ts";
 import { LINKS } from "../../lab/network.ts";
 import type { Scope } from "../../scope.ts";
@@ -58,12 +59,13 @@ export async function setUpQuorum(
 
 async function startArbiter(scope: Scope, cluster: Cluster): Promise<QuorumSetup> {
   const directory = join(cluster.directory, "arbiter");
-  const command = [process.execPath, PROGRAM, "arbiter", "--listen", `${HUB}:7800`, "--dir", directory];
+  const { flags, fingerprint } = arbiterCertificate(cluster.directory);
+  const command = [process.execPath, PROGRAM, "arbiter", "--listen", `${HUB}:7800`, "--dir", directory, ...flags];
   const voter = startDaemon(scope, cluster, "client", command);
   await once(voter.stdout, "data");
 
   const token = readFileSync(join(directory, "token"), "utf8").trim();
-  const parameters = { url: `http://${HUB}:7800/registers/lab`, token };
+  const parameters = { url: `https://${HUB}:7800/registers/lab`, token, fingerprint };
   return { config: { quorum: { arbiter: { plugin: "http-register", parameters } } }, voter };
 }
 
