@@ -76,4 +76,6 @@ export const FEATURES = {
 
   /** A coordinator maintains and obeys the records that bind a service to its data. */
   dataBindings: 9,
+  /** A coordinator counts the fences that a resource causes, and ends their loop. */
+  fenceLoops: 9,
 } as const;

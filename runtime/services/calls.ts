@@ -59,6 +59,9 @@ export const DELETED_PROBE = "systole_deleted";
 /** Marks a probe on a node that is back after its fence, which has ended all unfinished operations. */
 export const FENCED_PROBE = "systole_fenced";
 
+/** Marks the first probe of a recorded service after a crash of the node's process. */
+export const CRASH_PROBE = "systole_after_crash";
+
 /**
  * Marks the stop of a stray copy: a service that runs although the cluster has neither started it nor found it by a
  * probe. Such a stop is not an operation, so it leaves no history.
@@ -68,7 +71,7 @@ export const STRAY_STOP = "systole_stray";
 /** Marks the reload that an operator has requested: the service rereads its files, and no parameter changes. */
 export const REQUESTED_RELOAD = "systole_requested_reload";
 
-/** Marks a monitor that only answers a question. The agent's scores, attributes, state and report are dropped. */
+/** Marks a monitor that only answers a question. It changes no start record, score, attribute, state or report. */
 export const UNRECORDED_MONITOR = "systole_unrecorded";
 
 /** Marks a call whose sender accepts the answer "state unknown" from a monitor. A member of 0.3.0 does not. */

@@ -84,7 +84,12 @@ export class Components {
     );
 
     const executorConfig = this.#executorConfig(digest);
-    this.executor = new Executor({ ...executorConfig, incarnation, recorded: config.recorded });
+    this.executor = new Executor({
+      ...executorConfig,
+      incarnation,
+      recorded: config.recorded,
+      hasCrashed: config.restart?.hasCrashed,
+    });
     this.connections = new Connections(executorConfig, this.kernel.cib);
 
     this.fenceRace = new FenceRace({ self, quorum, detectionTimeoutMs });

@@ -26,5 +26,6 @@ export function logAfterCleanStop({ since }: RunLog): RunLog {
 
 export function restartReportOf({ since, restartsMs }: RunLog, hasPrograms: boolean, epochMs: number): RestartReport {
   const isLoop = restartsMs?.length === LOOP_RESTARTS;
-  return { since, hasPrograms, loopEpochSeconds: isLoop ? Math.floor(epochMs / 1_000) : undefined };
+  const hasCrashed = restartsMs !== undefined && restartsMs.length > 0;
+  return { since, hasCrashed, hasPrograms, loopEpochSeconds: isLoop ? Math.floor(epochMs / 1_000) : undefined };
 }

@@ -39,10 +39,17 @@ export function splitUnits(result: RunResult, count: number): ShownUnit[] | unde
   return result.code === 0 && isComplete ? units : undefined;
 }
 
-/** For `preflight`: whether systemd could load the unit. `shown` is the result of `SystemdUnit.show`. */
+/** Why systemd would refuse to stop the unit, which would get its node fenced. */
+export function stopRefusal(unit: string, shown: ShownUnit): string | undefined {
+  if (unitProperty(shown, "CanStop") !== "no") return undefined;
+  return `systemd refuses to stop ${unit}. Set RefuseManualStop=no in its section [Unit]: systemctl edit ${unit}`;
+}
+
+/** For `preflight`: whether systemd could load the unit, and stop it. `shown` is the result of `SystemdUnit.show`. */
 export function checkUnit(unit: string, shown: RunResult): PreflightResult {
   const load = unitProperty(shown, "LoadState");
-  if (load === "loaded") return "ready";
+  const notReady = stopRefusal(unit, shown);
+  if (load === "loaded") return notReady === undefined ? "ready" : { notReady, cause: "local" };
   if (load === "") return { unknown: `systemctl cannot show ${unit}: ${shown.stderr.trim()}` };
   if (load === "not-found") return { notReady: `There is no unit ${unit}. Install it.`, cause: "local" };
   if (load === "masked") return { notReady: `${unit} is masked. Run: systemctl unmask ${unit}`, cause: "local" };

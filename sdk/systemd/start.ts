@@ -4,15 +4,18 @@
 import { AgentError } from "../errors.ts";
 import { type Family, hasJob, isExpected, membersOf, phaseOf } from "./family.ts";
 import { describeFailure, lastOutput } from "./processes.ts";
-import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
+import { idOf, type ShownUnit, stopRefusal, unitProperty } from "./properties.ts";
 import type { UnitDeps } from "./stop.ts";
 
-/** Throws unless systemd could load the unit. */
-export function requireLoaded(name: string, unit: ShownUnit): void {
+/** Throws unless systemd could load the unit, and would stop it again. */
+export function requireManageable(name: string, unit: ShownUnit): void {
   const load = unitProperty(unit, "LoadState");
   if (load === "not-found") throw new AgentError("not-installed", `This node has no unit ${name}.`);
   if (load === "masked")
     throw new AgentError("not-installed", `${name} is masked on this node. Run: systemctl unmask ${name}`);
+
+  const refusal = load === "loaded" ? stopRefusal(name, unit) : undefined;
+  if (refusal !== undefined) throw new AgentError("not-installed", refusal);
 }
 
 /**

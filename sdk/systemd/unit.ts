@@ -10,7 +10,7 @@ import { Manager } from "./manager.ts";
 import { unitStopArguments } from "./ordering.ts";
 import { describeFailure, hasProcesses, startTicksOf } from "./processes.ts";
 import { idOf, type ShownUnit, STATE_PROPERTIES, unitProperty } from "./properties.ts";
-import { reloadFamily, requireLoaded, startFamily } from "./start.ts";
+import { reloadFamily, requireManageable, startFamily } from "./start.ts";
 import { hasSurvivors, survivorText, type UnitDeps, UnitStop } from "./stop.ts";
 
 /** A unit that has failed. `hasEnded`: nothing of it runs. */
@@ -163,7 +163,7 @@ export class SystemdUnit {
     const deps = this.#depsFor(call);
     this.#forget();
     const family = await this.#family(deps);
-    requireLoaded(this.#name, family.main);
+    requireManageable(this.#name, family.main);
 
     const dropIns = this.#dropInsOf(family);
     const results: string[] = [];

@@ -114,6 +114,12 @@ const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
   ["absent", undefined, /This node has no unit c-absent/, /This node has no unit a-absent/],
   ["broken", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'exit 3'", CAUSE, CAUSE],
+  [
+    "endless",
+    "[Unit]\nRefuseManualStop=yes\n[Service]\nExecStart=/bin/sleep 999",
+    /RefuseManualStop/,
+    /RefuseManualStop/,
+  ],
   ["unmet", "[Unit]\nConditionPathExists=/none\n[Service]\nExecStart=/bin/sleep 9", /not running/, /a condition/],
 ] as const;
 

@@ -12,7 +12,8 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
-import { lifetimesIn, objectionText } from "../../model/records/lifetimes.ts";
+import { fenceSeries, isLoop, loopText } from "../../model/records/fence-loops.ts";
+import { lifetimesIn } from "../../model/records/lifetimes.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
@@ -90,6 +91,7 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
     ...ofQuorum,
     ...patchFaults(snapshot),
     ...maintenanceFaults(snapshot),
+    ...fenceLoopFaults(snapshot),
     ...diskFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
@@ -131,10 +133,19 @@ function maintenanceFaults({ report }: Snapshot): Fault[] {
   return lifetimesIn(report.cib).flatMap(({ node, until, objection }) => {
     if (objection === undefined) return [];
 
-    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on. ${objectionText(objection)}`;
+    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on. At that time, ${objection}`;
     const command = commandLine("maintenance", "off", ...(node === undefined ? [] : ["--node", node]), "--plan");
     return { code: "maintenance-overdue", text, command, ...given({ node }) };
   });
+}
+
+function fenceLoopFaults({ report }: Snapshot): Fault[] {
+  return fenceSeries(report.cib)
+    .filter(isLoop)
+    .map(({ resource, node }) => {
+      const text = `${resource} ${loopText(node)}. Repair it there first.`;
+      return { code: "fence-loop", node, text, command: commandLine("resource", "cleanup", resource, "--node", node) };
+    });
 }
 
 /**

@@ -33,6 +33,7 @@ export const FAULTS = {
     blocks: ["patch", "drill"],
   },
   "other-filesystem": { ...row("A device holds another file system on a node."), blocks: ["patch", "drill"] },
+  "fence-loop": row("A resource has got a node fenced twice in a row, and is not started there."),
   "drill-failed": row("The last drill of a service has failed on a node."),
   "fence-device": row("A fence device fails, or would switch the wrong machine."),
   "maintenance-overdue": row("The lifetime of a maintenance is over, but its end would start or stop something."),

@@ -114,7 +114,7 @@ export const FENCING = {
     describe: (node: string, { cause, obstacle }: NonNullable<NodeStatus["waitingFence"]>) => ({
       title: `${node} has to be fenced, but ${FENCE_OBSTACLES[obstacle].reason}`,
       cause: `The fence is due because ${cause}. Resources that are in doubt there stay blocked, and the others run on.`,
-      fix: `${node} is fenced as soon as ${FENCE_OBSTACLES[obstacle].end}. To avoid that: if a service is blocked, repair it or stop it by hand, and run "systole resource cleanup ID". If none is, run "systole stop" on ${node}, and start it again.`,
+      fix: `${node} is fenced as soon as ${FENCE_OBSTACLES[obstacle].end}, but a failed stop is tried again first. To avoid the fence: if a service is blocked, repair it or stop it by hand, and run "systole resource cleanup ID". If none is, run "systole stop" on ${node}, and start it again.`,
       node,
     }),
   },

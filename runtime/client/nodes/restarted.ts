@@ -21,7 +21,7 @@ export function releasedFenceDangers({ nodes, resources }: ClusterStatus, leavin
   if (waitingFence === undefined || waitingFence.obstacle === "maintenance" || !resources.some(isBlocked)) return [];
 
   return [
-    `${leaving} will be fenced with all its services, because ${waitingFence.cause}. To avoid that, first stop each blocked service by hand, and run "systole resource cleanup ID".`,
+    `${leaving} will be fenced with all its services, because ${waitingFence.cause}. A failed stop is tried again first. To be sure, stop each blocked service by hand, and run "systole resource cleanup ID".`,
   ];
 }
 

@@ -22,6 +22,8 @@ export const LOOP_PERIOD_MS = 600_000;
 export interface RestartReport {
   /** The node has the start records of this incarnation and of all later ones. */
   readonly since: Incarnation;
+  /** The previous process of this boot did not stop cleanly. Only the node itself knows this. */
+  readonly hasCrashed?: boolean | undefined;
   /** The node could not end all programs of the unfinished operations of those incarnations. */
   readonly hasPrograms?: boolean | undefined;
   /** When the node started, if that was in a crash loop. */

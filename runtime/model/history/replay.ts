@@ -132,13 +132,14 @@ function successEffect(entry: Entry): Effect {
 
 /**
  * Whether a success ends the need to recover from an earlier failure:
- * - Nothing ends a LASTING recovery.
+ * - Nothing ends a LASTING recovery, except that a stop makes the fence for a failed stop needless.
  * - A stopped resource needs no recovery, nor does one that was stopped, started, promoted or migrated since.
  * - A demote suffices only if the failure called for nothing more.
  * - A monitor ends only a failure of the same monitor. A probe also ends that of a live migration.
  */
 function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
-  if (LASTING.has(recovery)) return false;
+  if (LASTING.has(recovery))
+    return recovery === "fence" && failure.operation === "stop" && success.operation === "stop";
   if (success.result === OCF.notRunning) return true;
   if (success.operation === "demote") return recovery === "demote";
   if (success.operation !== "monitor") return EFFECTS.has(success.operation);

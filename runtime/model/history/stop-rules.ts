@@ -18,6 +18,12 @@ export type Progress = "probe" | "start";
 /** The attribute that holds the `Progress`, in the entry of a failed stop or monitor. */
 export const PROGRESS = "systole-progress";
 
+/**
+ * The attribute with which the coordinator has a failed stop tried once more, after a wait: the cause may have passed.
+ * The result of that stop replaces the entry.
+ */
+export const RETRY = "systole-retry";
+
 /** Begins the reason of a result for which the agent did not run, although its service may. */
 export const UNCALLABLE = "Its agent cannot be called:";
 

@@ -95,6 +95,9 @@ export const FORMER_CONTAINERS: SafetyKind = { of: "cluster", name: "systole-for
 /** The results of drills (proofs.ts). An old copy may have been withdrawn since. */
 export const PROOFS: SafetyKind = { of: "cluster", name: "systole-proofs-" };
 
+/** The resources that have got a node fenced (fence-loops.ts). An old copy may have been cleaned up since. */
+export const FENCED_FOR: SafetyKind = { of: "cluster", name: "systole-fenced-for" };
+
 /** The eras of the log (eras.ts). */
 export const ERAS: SafetyKind = {
   of: "cluster",
@@ -154,6 +157,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   NEVER_RUN,
   CREATION,
   FORMER_CONTAINERS,
+  FENCED_FOR,
   // An old copy would give the turn to a second node (patch-turn.ts).
   { of: "cluster", name: "systole-patch" },
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.

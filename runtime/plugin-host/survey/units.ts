@@ -22,7 +22,7 @@ import { inputsIn, Mentions, OF_THE_NODE, pathsIn } from "./mentions.ts";
 
 const PROPERTIES = [
   "Id,LoadState,FragmentPath,SourcePath,DropInPaths,Environment,EnvironmentFiles,ConfigurationDirectory,User",
-  "Group,DynamicUser,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths",
+  "Group,DynamicUser,CanStop,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths",
   "ExecCondition,ExecStartPre,ExecStart,ExecStartPost,ExecStop,ExecStopPost",
 ];
 const COMMAND = /^(Exec\w+)=\{ path=(.*?) ; argv\[\]=(.*) ; ignore_errors=(yes|no)/gm;

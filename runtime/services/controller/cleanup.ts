@@ -10,12 +10,14 @@ import { baseId, isResource } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { endSeriesEdits, type FenceSeries } from "../../model/records/fence-loops.ts";
+import { isLocked } from "../../model/records/shutdown-lock.ts";
 import { compareText } from "../../model/values/text.ts";
 import { formatUnknownNode } from "../node-events.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes, type Respond } from "./effects.ts";
 import { isConfigured } from "./maintenance/kept-services.ts";
-import { activeResources, historyOf } from "./status/history.ts";
+import { activeResources, historyOf, isActive } from "./status/history.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
 import { keepLockEdits } from "./status/shutdown-locks.ts";
 
@@ -38,7 +40,12 @@ export function cleanUp(request: Cleanup, context: ControllerContext, respond: R
 
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
   const parts = nodes.map((node) => cleanUpNode(node, wanted, request, context));
-  const edits = parts.flatMap((part) => part.edits);
+  const isCleared = ({ resource, node }: FenceSeries) =>
+    (wanted?.has(resource) ?? true) && nodes.some(({ name }) => name === node);
+  const edits = [
+    ...parts.flatMap((part) => part.edits),
+    ...(context.primary ? endSeriesEdits(writer.working, isCleared) : []),
+  ];
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
     respond({ outcome: "refused", code: "no-such-resource", reason });
@@ -51,6 +58,20 @@ export function cleanUp(request: Cleanup, context: ControllerContext, respond: R
   const text = [`${done} ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
   writer.write(edits, () => respond({ outcome: "done", text, ...(skipped.length > 0 && { skipped }) }));
   if (edits.length > 0) context.replan("failures and history were cleaned up");
+}
+
+/** Has the resources probed again on an online node. Unlike a cleanup, it keeps their fail counts. */
+export function reprobeEdits(node: ExecutorNode, resources: readonly string[], context: ControllerContext): CibEdit[] {
+  const [cib, id] = [context.writer.working, `${node.id}`];
+  const histories = resources
+    .flatMap((resource) => historyOf(cib, id, resource) ?? [])
+    .filter((history) => !isLocked(history));
+
+  for (const history of histories) context.send(node.id, { type: "history-clear", resource: idOf(history) });
+  return [
+    ...histories.filter(isActive).map((history) => reportEdit(id, history)),
+    ...histories.flatMap((history) => forgetResourceEdits(cib, id, idOf(history))),
+  ];
 }
 
 interface NodeCleanup {

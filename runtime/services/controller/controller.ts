@@ -11,7 +11,6 @@ import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
@@ -32,6 +31,7 @@ import {
 } from "./effects.ts";
 import { Admission } from "./fencing/admission.ts";
 import { hasStaleBoot, hasUncommittedMark } from "./fencing/cut-off.ts";
+import { dropObsoleteSeries, noteStop } from "./fencing/fence-loops.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations } from "./fencing/incarnations.ts";
 import { RejoinGrace } from "./fencing/rejoin-grace.ts";
@@ -275,7 +275,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: quorumState.primary,
       runsServices: runsServices(quorumState),
-      bindsData: quorumState.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.dataBindings),
+      featureLevel: Math.min(...quorumState.view.members.map(({ featureLevel }) => featureLevel)),
       awaitsTakeover: this.#takeoverGrace.deadlineMs(this.#nowMs) !== undefined && this.#options.fencingEnabled,
       emit: (effect) => this.#emit(effect),
       report: (event) => this.#report(event),
@@ -294,6 +294,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       onResult: (result, isFault, before) => {
         this.#recovery?.run((log) => log.result(result, isFault, before, context));
         this.#loops?.run((loops) => loops.result(result));
+        noteStop(result, context);
         followResult(this.#engine.ownership, result, before, context);
       },
       onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
@@ -482,6 +483,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#syncNodeStates(context);
     restoreAttributes(context);
     this.#newPlugins.reprobe(context);
+    dropObsoleteSeries(context);
   }
 
   /**

@@ -90,8 +90,8 @@ export interface ControllerContext {
   readonly primary: boolean;
   /** Resources may start: the view is primary, or in the unfenced mode. */
   readonly runsServices: boolean;
-  /** Every member would maintain a new data binding if it became the coordinator. */
-  readonly bindsData: boolean;
+  /** The lowest among the members, any of which may be the next coordinator. */
+  readonly featureLevel: number;
   /** Another partition may be about to take over the remote nodes. */
   readonly awaitsTakeover: boolean;
   emit(effect: ControllerEffect): void;

@@ -19,6 +19,8 @@ export interface ExecutorConfig {
   readonly lastResultId?: number;
   /** The start records that earlier incarnations have left. */
   readonly recorded?: readonly ResourceIdentity[] | undefined;
+  /** The previous incarnation has crashed. */
+  readonly hasCrashed?: boolean | undefined;
   /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
   readonly gatherMonitors?: boolean;
   /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */

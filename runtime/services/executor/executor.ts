@@ -10,7 +10,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { AgentOutcome } from "../calls.ts";
+import { type AgentOutcome, CRASH_PROBE } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import { isProbeOperation, type Operation } from "../operation.ts";
 import { isConnection } from "../remote/messages.ts";
@@ -65,9 +65,12 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #requests: Requests;
   readonly #results: Results;
   readonly #recurring: RecurringOperations;
+  /** The services that a crashed incarnation has left, until their first operation ends. */
+  readonly #leftByCrash: Set<string>;
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
+    this.#leftByCrash = new Set(config.hasCrashed ? config.recorded?.map(({ id }) => id) : []);
     this.#timetable = new Timetable(config.gatherMonitors === true);
     this.#results = new Results(config, (effect) => this.#effects.push(effect));
     this.#recurring = new RecurringOperations(this.#timetable, this.#results);
@@ -279,7 +282,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#results.clearHistory(state);
     state.observed = undefined;
     state.unknownSinceMs = undefined;
-    if (isIdle(state) && !state.active) this.#resources.delete(resource);
+    if (isIdle(state) && !state.active && !state.wasUnmanaged) this.#resources.delete(resource);
   }
 
   /**
@@ -397,7 +400,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     } else {
       const placement = this.#placementOf(resource.id);
       state.wasUnmanaged ||= placement?.isUnmanaged === true;
-      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement, state.wasUnmanaged);
+      const isAfterCrash = this.#leftByCrash.has(resource.id) && isProbeOperation(operation);
+      const marked = isAfterCrash ? { ...operation, meta: { ...operation.meta, [CRASH_PROBE]: "true" } } : operation;
+      const call = withPlacement(agentCall(id, marked, next.verb, next.timeoutMs), placement, state.wasUnmanaged);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
@@ -450,6 +455,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
     state.running = undefined;
     this.hasProbed = true;
+    this.#leftByCrash.delete(state.id);
 
     const { operation } = running.queued;
     state.observed = operation.action === "notify" ? state.observed : observedAfter(operation, exit, nowMs);
@@ -458,7 +464,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       state.active = activeAfter(state.active, operation, exit);
     }
 
-    if (state.wasUnmanaged && operation.action !== "notify")
+    // The first operation after the probes is still told of the maintenance.
+    if (state.wasUnmanaged && operation.action !== "notify" && !isProbeOperation(operation))
       state.wasUnmanaged = this.#placementOf(state.id)?.isUnmanaged === true;
 
     // A recurring monitor reports only its first result and each change.

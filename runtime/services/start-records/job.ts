@@ -3,7 +3,7 @@
 
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
-import type { AgentCall } from "../calls.ts";
+import { type AgentCall, UNRECORDED_MONITOR } from "../calls.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import { sameParameters } from "../operation.ts";
 import type { AgentTerms, Attempt, Invocation, Revisions, SecretReading, Steps } from "./invocation.ts";
@@ -72,11 +72,17 @@ export class Job {
     return { ...record, parameters };
   }
 
+  /** A monitor that only answers a question leaves the record as it is. */
+  get isUnrecorded(): boolean {
+    return UNRECORDED_MONITOR in this.call.meta;
+  }
+
   update(record: StartRecord): void {
-    this.node.records.update(this.id, record);
+    if (!this.isUnrecorded) this.node.records.update(this.id, record);
   }
 
   forget(): void {
+    if (this.isUnrecorded) return;
     this.node.readBacks.delete(this.id);
     if (this.mayRun) this.node.records.forget(this.id);
   }

@@ -17,7 +17,7 @@ import { readingOf, withExitReport, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
 import { readBack } from "./stops.ts";
-import { asInterrupted } from "./unfinished.ts";
+import { asDiedInCrash, asInterrupted } from "./unfinished.ts";
 
 /** Performs a monitor. The report of a running service includes its last reload, if that has failed. */
 export function* monitor(job: Job): Steps {
@@ -36,7 +36,8 @@ function* readState(job: Job): Steps {
   const basis = job.asStarted();
 
   // An operation that the previous process has left unfinished is a failure, unless a fence has ended it since.
-  const interrupted = isProbe && !call.isPartOfStart ? job.node.records.takeInterrupted(job.id) : undefined;
+  const isReported = isProbe && !call.isPartOfStart && !job.isUnrecorded;
+  const interrupted = isReported ? job.node.records.takeInterrupted(job.id) : undefined;
   if (interrupted !== undefined && basis !== undefined && !(FENCED_PROBE in call.meta)) {
     const isCurrent = !(DELETED_PROBE in call.meta) && isSame(basis, configuredAs(call));
     return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), basis);
@@ -106,6 +107,9 @@ function* monitorRecorded(job: Job, basis: StartRecord): Steps {
   const differs = mayDiffer && attempt.changed?.length !== 0;
   if (reading === "active") completeRecord(job, attempt);
   pinCode(job, attempt);
+
+  const died = reading === "stopped" ? asDiedInCrash(call) : undefined;
+  if (died !== undefined) return differs || DELETED_PROBE in call.meta ? withStartParameters(died, basis) : died;
 
   // A probe that reads "stopped" ends the record. The read-back of a start does not, because the service may not be
   // visible yet. Nor does a recurring monitor: a service that has died keeps its record for the stop that recovers it.

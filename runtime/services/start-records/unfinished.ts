@@ -3,8 +3,9 @@
 // later. See "Unfinished operations" in README.md.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
-import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, CRASH_PROBE, FENCED_PROBE } from "../calls.ts";
 import { exitStatusOf, isNative } from "../executor/ocf.ts";
+import { placementOf } from "../executor/placement-meta.ts";
 import type { Attempt } from "./invocation.ts";
 import { identityOf, type StartRecord, UNFINISHED_VERBS } from "./records.ts";
 
@@ -50,6 +51,17 @@ export function unfinishedAfter(call: AgentCall, outcome: AgentOutcome, record: 
   // the note if it finds that the service has survived.
   const confirming = isReadBack && call.intervalMs === 0 ? GOALS[unfinished] : ACTIVE;
   return confirming.includes(rc) ? undefined : unfinished;
+}
+
+/**
+ * The result of a probe that finds a recorded service stopped after a crash of the node's process. As after a failed
+ * monitor, a stop has to follow: the agent may not see what the service has left, such as its workers. Undefined if a
+ * fence has ended all that, or the service is unmanaged and may have been stopped by hand.
+ */
+export function asDiedInCrash(call: AgentCall): Attempt | undefined {
+  if (!(CRASH_PROBE in call.meta) || FENCED_PROBE in call.meta || placementOf(call).isUnmanaged) return undefined;
+  const reason = "It had ended when the node's process returned from its crash.";
+  return { outcome: { outcome: "exit", code: OCF.genericError, reason } };
 }
 
 /** The result of the first probe after the node's restart, for an operation that was left unfinished. */

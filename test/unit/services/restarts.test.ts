@@ -14,7 +14,7 @@ import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import { LOOP_PERIOD_MS, type RestartReport } from "../../../runtime/model/fencing/restarts.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
-import { FENCED_PROBE } from "../../../runtime/services/calls.ts";
+import { CRASH_PROBE, FENCED_PROBE } from "../../../runtime/services/calls.ts";
 import { logAfterCleanStop, logAfterStart, restartReportOf } from "../../../runtime/services/run-log.ts";
 import { location, lose, type Setup, service, settledCluster } from "../advice/forecast/fixtures.ts";
 import { type Cluster, EPOCH_MS } from "./cluster.ts";
@@ -71,6 +71,16 @@ const actionsOf = ({ actions }: Cluster) =>
 const fenced = ({ actions }: Cluster) => actions.filter(({ action }) => action === "power-off").map(({ node }) => node);
 /** The report of a node that is in a crash loop now. */
 const inLoop = (cluster: Cluster) => ({ since: 1, loopEpochSeconds: Math.floor((EPOCH_MS + cluster.nowMs) / 1_000) });
+
+for (const hasCrashed of [true, false]) {
+  test(`the first probes of its services are ${hasCrashed ? "marked after a crash" : "not marked after a clean stop"}`, () => {
+    const cluster = running();
+    const marked: string[] = [];
+    cluster.onAgentCall = (_, { resource, meta }) => void (CRASH_PROBE in meta && marked.push(resource.id));
+    restart(cluster, 2, { since: 1, hasCrashed });
+    assert.deepEqual(marked.sort(), hasCrashed ? ["address", "web"] : []);
+  });
+}
 
 for (const hasSpareVote of [true, false]) {
   test(`its services run on, ${hasSpareVote ? "with" : "without"} a spare vote`, () => {

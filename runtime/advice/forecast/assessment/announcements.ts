@@ -14,7 +14,7 @@ const EXPECTED = Object.entries(FAULTS).flatMap(([code, row]) => ("followsPlanne
  * These faults are read from the CIB, so an assessment cannot overlook them. They are forgotten as soon as they are
  * absent, or their next occurrence would raise no alert.
  */
-const FROM_CIB = ["patch-halted", "maintenance-overdue"];
+const FROM_CIB = ["patch-halted", "maintenance-overdue", "fence-loop"];
 
 export class Announcements {
   /**

@@ -73,6 +73,7 @@ const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted" | "disk-low", 
   "quorum-device": missesNothing,
   "patch-halted": missesNothing,
   "maintenance-overdue": missesNothing,
+  "fence-loop": missesNothing,
   "failover-at-risk": missesAnything,
 };
 const RULES_BY_CODE: ReadonlyMap<string, Rule> = new Map(Object.entries(RULES));

@@ -17,7 +17,9 @@ import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
 import { hasDoubts, type Restart, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
 import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn, isHeldByMaintenance } from "../../../model/fencing/waits.ts";
-import { historiesOf, isLastFailure } from "../../../model/history/entries.ts";
+import { entriesOf, historiesOf, isLastFailure } from "../../../model/history/entries.ts";
+import { verdictOf } from "../../../model/history/verdict.ts";
+import { transientAttribute } from "../../attributes/edits.ts";
 import { unfencingTasks } from "../../fencer/storage-fencing.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import { type ControllerConfig, nodeName } from "../effects.ts";
@@ -25,6 +27,7 @@ import { cutOffBefore } from "./cut-off.ts";
 import type { Fences } from "./fences.ts";
 import type { OpenIncarnations } from "./incarnations.ts";
 import { neededMembers } from "./needed-members.ts";
+import { stopRetryEdits } from "./stop-retries.ts";
 
 export interface AdmissionDeps {
   readonly config: ControllerConfig;
@@ -44,8 +47,13 @@ const asksToStop = memoize((state: Element) =>
   ),
 );
 
+/** Whether a stop has failed, and no later one has succeeded. */
 function isFailedStop(history: Element): boolean {
-  return history.children.some((entry) => isLastFailure(entry) && entry.attributes["operation"] === "stop");
+  const isStop = ({ attributes }: Element) => attributes["operation"] === "stop";
+  if (!history.children.some((entry) => isLastFailure(entry) && isStop(entry))) return false;
+
+  const last = entriesOf(history).at(-1);
+  return last?.operation !== "stop" || verdictOf(last, true) !== "succeeded";
 }
 
 export class Admission {
@@ -116,27 +124,38 @@ export class Admission {
     return member && this.#obstacles()(member);
   }
 
-  /** Sets `systole-fence-waits` on the members whose fence is due but has to wait, and removes it from the others. */
+  /**
+   * Sets `systole-fence-waits` on the members whose fence is due but has to wait, and removes it from the others. The
+   * failed stops of a member are tried again when its wait ends, and when it asks to shut down.
+   */
   waitEdits(): CibEdit[] {
     const cib = this.#deps.cib();
     const obstacleTo = this.#obstacles();
+    const isQuorate = this.#deps.quorumState()?.quorate === true;
 
     return this.#deps.config.nodes.flatMap(({ id }): CibEdit[] => {
       const state = nodeState(cib, `${id}`);
       const member = this.#member(id);
       if (state === undefined) return [];
 
-      const isDue = member !== undefined && (this.#hasFailedStop(id, state) || this.restartOf(id)?.fault !== undefined);
+      const failedStops = member === undefined ? [] : this.#failedStopsIn(id, state);
+      const isDue = member !== undefined && (failedStops.length > 0 || this.restartOf(id)?.fault !== undefined);
       const mark = isDue ? obstacleTo(member) : undefined;
-      if (mark === fenceObstacleIn(state)) return [];
-      return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [FENCE_WAITS]: mark ?? null } }];
+      const hasChanged = mark !== fenceObstacleIn(state);
+
+      const mayRetry = failedStops.length > 0 && mark === undefined && isQuorate && !this.#deps.fences.isFencing(id);
+      const shutdownSeconds = mayRetry ? Number(transientAttribute(cib, `${id}`, "shutdown") ?? 0) : 0;
+      const untilSeconds = hasChanged ? Number.POSITIVE_INFINITY : shutdownSeconds;
+      const retries = mayRetry ? failedStops.flatMap((history) => stopRetryEdits(`${id}`, history, untilSeconds)) : [];
+      if (!hasChanged) return retries;
+      return [...retries, { edit: "set", path: nodeStatePath(`${id}`), attributes: { [FENCE_WAITS]: mark ?? null } }];
     });
   }
 
-  #hasFailedStop(id: NodeId, state: Element): boolean {
+  #failedStopsIn(id: NodeId, state: Element): readonly Element[] {
     const failedStops = this.#failedStops.get(id) ?? incrementalFilter(isFailedStop);
     this.#failedStops.set(id, failedStops);
-    return failedStops(historiesOf(state)).length > 0;
+    return failedStops(historiesOf(state));
   }
 
   get #members(): readonly ViewMember[] {

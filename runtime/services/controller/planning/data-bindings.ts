@@ -6,6 +6,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import { type Moment, momentAt } from "../../../model/cib/moment.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { transientSets } from "../../../model/cib/status-section.ts";
@@ -67,7 +68,7 @@ export class DataBindings {
     const { writer, nowMs } = context;
     const cib = writer.working;
     const moment = momentOf(context);
-    const sources = [context.primary, context.bindsData, childNamed(cib, "configuration"), ...surveysIn(cib)];
+    const sources = [context.primary, context.featureLevel, childNamed(cib, "configuration"), ...surveysIn(cib)];
     const isSame = sources.length === this.#sources.length && sources.every((part, at) => part === this.#sources[at]);
     this.#sources = sources;
 
@@ -84,7 +85,8 @@ export class DataBindings {
   }
 
   #record(ids: ReadonlySet<string>, rule: BindingRule, context: ControllerContext, isSettled: boolean): void {
-    const { writer, nowMs, bindsData, config } = context;
+    const { writer, nowMs, featureLevel, config } = context;
+    const bindsData = featureLevel >= FEATURES.dataBindings;
     const cib = writer.working;
     const recorded = recordedBindings(cib);
     const hasRoom = [...recorded.values()].filter(({ data }) => data === undefined).length < MAX_UNSURVEYED;

@@ -3,6 +3,7 @@
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, nodeNamed } from "../effects.ts";
+import { countFence } from "../fencing/fence-loops.ts";
 import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import type { TransitionRun } from "./run.ts";
@@ -60,6 +61,7 @@ export class PlannedFences {
     const waiting = { id: action.id, isOn: wanted === "on" };
     this.#waiting.set(target, [...(this.#waiting.get(target) ?? []), waiting]);
 
+    if (wanted !== "on") countFence(action, context);
     if (this.retries.request(target, wanted))
       context.emit({ type: "fence", ...fenceOrderOf(action, run.graph.stonithTimeoutMs, context.writer.working) });
     return true;

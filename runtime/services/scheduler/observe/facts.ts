@@ -6,7 +6,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../../../model/fencing/waits.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
-import { isUncallable, type Progress, sparedProgress } from "../../../model/history/stop-rules.ts";
+import { isUncallable, type Progress, RETRY, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { lacksKey } from "../../../model/records/remote-access.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -46,12 +46,10 @@ export function readFact(
     promotable: service.pool?.promotable === true && primitive.implicit === undefined,
     managed: primitive.settings.managed,
     hasExpired: expiry.hasExpired,
-    recoveryOf: (failure) =>
-      sparedAt(draft, primitive, node, failure) || fenceFor(definitions, primitive, node, failure) === "waits"
-        ? "block"
-        : recoveryOf(definitions, primitive, node, failure),
+    recoveryOf: (failure) => recoveryNow(draft, primitive, node, failure),
   });
   const { pending } = state;
+  const isRetried = state.failed?.entry.operation === "stop" && state.failed.recovery === "restart";
   const spared = state.failed && sparedAt(draft, primitive, node, state.failed.entry);
 
   // A resource that was only probed counts as stopped. Its failure blocks it and its dependents, but neither its
@@ -84,7 +82,7 @@ export function readFact(
     known: state.known && !(isAssumed && !active && drift.changed !== undefined),
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     spared: isMoot ? undefined : spared,
-    fence: failed && !spared ? fenceFor(definitions, primitive, node, failed.entry) : undefined,
+    fence: failed && !spared && !isRetried ? fenceFor(definitions, primitive, node, failed.entry) : undefined,
     uncallable,
     isAssumed,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
@@ -105,6 +103,16 @@ export function readFact(
     lockEnded: undefined,
   };
   return { home, history, fact, replay: isMoot ? { ...state, failed } : state };
+}
+
+/** The recovery of a failure, unless it only blocks its resource for now, or is a stop that is tried again first. */
+function recoveryNow(draft: ObservationDraft, primitive: Primitive, node: Node, failure: Entry): Recovery {
+  const fence = fenceFor(draft.definitions, primitive, node, failure);
+  if (fence === "waits" || sparedAt(draft, primitive, node, failure)) return "block";
+
+  const recovery = recoveryOf(draft.definitions, primitive, node, failure);
+  const mayRetry = fence === "may-wait" || (recovery === "block" && primitive.settings.managed);
+  return mayRetry && RETRY in failure.element.attributes ? "restart" : recovery;
 }
 
 /** Why the fail count is to be cleared, if it is. */

@@ -17,6 +17,7 @@ import { isWithheld } from "../compile/tickets.ts";
 import { blindnessOf, copiesOf, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { dataBans } from "./data-bindings.ts";
+import { fenceLoopBans } from "./fence-loops.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
 import {
@@ -71,7 +72,7 @@ export function fixedTermsOf(cluster: Cluster, limits: readonly Limit[]): FixedT
   addNodeBans(cluster, terms);
   if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
-  for (const [instance, term] of dataBans(cluster)) append(terms, instance, term);
+  for (const [instance, term] of [...dataBans(cluster), ...fenceLoopBans(cluster)]) append(terms, instance, term);
   for (const { instance, isForPromotion, term } of limits)
     append(isForPromotion ? promotionTerms : terms, instance, term);
   return { terms, promotionTerms };

@@ -55,6 +55,7 @@ export type Source =
   | { readonly kind: "carrier"; readonly instance: Instance; readonly state: CarrierState }
   | { readonly kind: "unfenceable"; readonly loss: FencingLoss }
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
+  | { readonly kind: "fence-loop"; readonly instance: Instance; readonly node: Node }
   /** The node lacks the data of this service, which is the instance or a later member of its group. */
   | { readonly kind: "local-data"; readonly binding: BoundService }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }

@@ -215,13 +215,17 @@ function stuckOrphans({ cluster, fences }: Situation): Ground[] {
 }
 
 /**
- * Nothing is newly promoted while a copy may be the primary: no probe could read it, or it waits for a fence, and its
- * demotion may have failed too.
+ * Nothing is newly promoted while a copy may be the primary: no probe could read it, it waits for a fence, or its
+ * demotion or stop has failed and no stop follows. In the history, a failed stop overwrites the role.
  */
-function unknownRoles({ cluster }: Situation): Ground[] {
+function unknownRoles({ cluster, goals }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
-    const hasUnknownRole = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
-    const fact = holder.service.pool?.promotable ? holder.facts.find(hasUnknownRole) : undefined;
+    if (!holder.service.pool?.promotable) return NONE;
+
+    const isLeftAlone = holder.frozen !== undefined || isHeld(goals(holder), "stop");
+    const keepsClaim = ({ role, failed }: Fact) =>
+      isLeftAlone && role !== "Promoted" && ["demote", "stop"].includes(failed?.failure.operation ?? "");
+    const fact = holder.facts.find((one) => one.spared === "probe" || one.fence === "waits" || keepsClaim(one));
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "failure", instance: holder, fact };

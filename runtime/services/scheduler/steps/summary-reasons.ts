@@ -121,6 +121,8 @@ function sourceText(source: Source, node: Node): string | undefined {
     case "group":
     case "host":
       return `placement of ${source.primary.id}`;
+    case "fence-loop":
+      return `the fences that ${source.instance.primitive.id} has caused`;
     case "local-data":
       return `the data of ${source.binding.id} on ${source.binding.node}`;
     case "removed":

@@ -7,8 +7,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
 import { isUnreadable } from "../../../../runtime/model/history/stop-rules.ts";
-import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
+import { type AgentCall, type AgentOutcome, CRASH_PROBE, FENCED_PROBE } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
+import { placementMeta } from "../../../../runtime/services/executor/placement-meta.ts";
 import { Machine } from "./machine.ts";
 
 /** The exit code of the first probe after the restart, by the verb that was left unfinished. */
@@ -24,9 +25,9 @@ const FAILURES = {
 function site(provider: string) {
   const machine = new Machine();
   const resource = { id: "db", class: "ocf", provider, type: "db" };
-  const call = (verb: AgentCall["verb"], outcome?: AgentOutcome, intervalMs = 0) => {
+  const call = (verb: AgentCall["verb"], outcome?: AgentOutcome, intervalMs = 0, meta = {}) => {
     machine.override = () => outcome && { outcome };
-    return machine.call({ id: 1, resource, verb, parameters: {}, meta: {}, timeoutMs: 1, intervalMs });
+    return machine.call({ id: 1, resource, verb, parameters: {}, meta, timeoutMs: 1, intervalMs });
   };
   const probe = (outcome?: AgentOutcome) => exitStatusOf(call("monitor", outcome), false).rc;
   return { machine, call, probe };
@@ -74,6 +75,24 @@ for (const provider of ["systole", "lab"]) {
     assert.deepEqual([probe(), probe()], [OCF.failedPromoted, OCF.ok]);
   });
 }
+
+test("after a crash, a managed service that has ended counts as failed, and keeps its record for the stop", () => {
+  const unmanaged = placementMeta({ isExcluded: false, isUnmanaged: true, virtualIps: [] });
+  const cases = [
+    [{ [CRASH_PROBE]: "true" }, OCF.genericError],
+    [{ [CRASH_PROBE]: "true", [FENCED_PROBE]: "true" }, OCF.notRunning],
+    [{ [CRASH_PROBE]: "true", ...unmanaged }, OCF.notRunning],
+    [{}, OCF.notRunning],
+  ] as const;
+
+  for (const [meta, rc] of cases) {
+    const { machine, call } = site("lab");
+    call("start");
+    machine.restart();
+    const outcome = call("monitor", { outcome: "exit", code: OCF.notRunning, reason: "" }, 0, meta);
+    assert.deepEqual([exitStatusOf(outcome, false).rc, machine.records.mayRun("db")], [rc, rc !== OCF.notRunning]);
+  }
+});
 
 test("a plugin's start is unfinished until it has been read back", () => {
   const { machine, call, probe } = site("systole");

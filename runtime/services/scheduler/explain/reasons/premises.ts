@@ -117,8 +117,15 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
       : cause("unfencing", `${node.name} needs access to shared storage again: ${id} needs it there`, { node }),
 };
 
-/** Words the failure of `failed`, which is the instance in question or a resource that runs in it. */
+/** Words the failure of `failed`, which is the instance in question, another copy, or a resource that runs in it. */
 function recoveryReason({ decisions, instance }: Conclusion, failed: Instance, node: Node): Reason {
+  if (
+    instance !== undefined &&
+    instance !== failed &&
+    instance.service === failed.service &&
+    !instance.primitive.implicit
+  )
+    return cause("failed", `${failed.id} has failed on ${node.name}, and may be the primary`, { resource: failed.id });
   if (instance !== undefined && instance !== failed)
     return cause("failed", `${failed.id}, which runs in it, failed`, { resource: failed.id });
 

@@ -2,6 +2,7 @@
 // entry for each kind of `Source` in place/placement.ts.
 
 import { bindingText } from "../../../../model/records/data-bindings.ts";
+import { loopText } from "../../../../model/records/fence-loops.ts";
 import { fencingLossText } from "../../../../model/records/unfenceable.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
@@ -117,6 +118,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   "excluding-failure": (context, { fact }) => exclusionReason(fact, context),
   recovery: (context, { fact }) => exclusionReason(fact, context),
   "shutdown-lock": ({ cluster }, { fact }) => lockReason(cluster, fact),
+  "fence-loop": (_, { instance: { primitive }, node }) =>
+    cause("failures", phrase`${primitive.id} ${loopText(node.name)}`, { resource: primitive.id, node }),
   "local-data": ({ node }, { binding }) => {
     const text = phrase`${binding.id} ${bindingText(binding)}, which ${asSubject(node, "lacks", "lack")}`;
     return cause("local-data", text, { resource: binding.id, node });
@@ -201,6 +204,7 @@ const INHERENT: ReadonlySet<Kind> = new Set([
   "failures",
   "excluding-failure",
   "crash-loop",
+  "fence-loop",
   "carrier",
   "unfenceable",
   "local-data",
