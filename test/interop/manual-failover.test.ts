@@ -38,7 +38,7 @@ test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the 
   await pgCtl(two, "promote");
   const findOnOld = await commit(one, "old");
   await pgCtl(one, "stop");
-  await cluster.sh(one, "systole resource cleanup db; systole maintenance off --yes");
+  await cluster.sh(one, "systole maintenance off --yes");
   await promotedOn(cluster, one, 2, (node) => node === "n2");
   await cluster.sh(one, findOnOld);
 

@@ -76,8 +76,6 @@ test("lifetimes", async (t) => {
       assert.ok(problems.some(({ code }) => code === "maintenance-overdue"));
       assert.equal((await overrides()).length, 1);
       assert.deepEqual(hosts(), change.hosts);
-      const preview = JSON.parse(await cluster.sh(n2, `systole maintenance off ${change.scope} --plan --json`));
-      assert.ok(preview.notes.some((note) => note.includes("systole resource cleanup")));
 
       rmSync(join(directory, "n3"), { force: true });
       writeFileSync(join(directory, "n2"), "");

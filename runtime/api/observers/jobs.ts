@@ -7,9 +7,7 @@ import { metricSteps } from "../../advice/metrics/metrics.ts";
 import type { Counts } from "../../advice/metrics/statistics.ts";
 import { releasedFences } from "../../client/change/dangers.ts";
 import { planChange } from "../../client/change/plan.ts";
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import type { Steps } from "../../model/steps.ts";
 import { optionsAt } from "../../node/planner/plans.ts";
@@ -59,17 +57,14 @@ export interface Job<Name extends JobName = JobName> {
   readonly params: JobParams<Name>;
 }
 
-/** What the cluster would do because of the edits, as the lines of a preview. */
-function* consequences(cib: Element, edits: readonly CibEdit[]): Steps<string[]> {
-  const edited = applyEdits(cib, edits);
-  if (!edited.ok) return [];
-
-  const { actions } = planChange(cib, edited.cib);
+/** What the cluster would do because of a change, as the lines of a preview. */
+function* consequences(before: Element, after: Element): Steps<string[]> {
+  const { actions } = planChange(before, after);
   yield;
   const lines = actions.flatMap(({ blocked, verb, subject, detail }) =>
     blocked ? [] : `${verb} ${subject}${detail && ` (${detail})`}`,
   );
-  const fences = releasedFences({ before: cib, after: edited.cib }).map(({ subject }) => `Fence ${subject}`);
+  const fences = releasedFences({ before, after }).map(({ subject }) => `Fence ${subject}`);
   return [...fences, ...lines];
 }
 

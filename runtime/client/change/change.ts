@@ -17,6 +17,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
+import { abridged } from "../../model/values/wording.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
@@ -29,6 +30,7 @@ import { estimateDowntime } from "./downtime.ts";
 import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
+import { askThrough, findingsOf } from "./resumption.ts";
 import type {
   Applied,
   ApplyOptions,
@@ -51,6 +53,7 @@ const STALE_ATTEMPTS = 20;
  */
 const SERIAL_ATTEMPTS = 3;
 const MAX_BACKOFF_MS = 500;
+const MAX_GAPS = 3;
 
 export interface ChangeSpec {
   /** Computes the edits from a CIB. It is called again for each preview and each attempt to commit. */
@@ -142,7 +145,9 @@ export class Change {
     const checked = await (check?.(cib, edited.cib) ?? this.#checkProperties({ before: cib, after: edited.cib }));
     const removals = [...cautions(checkRemovals(cib, edited.cib, forceRemoval)), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
-    const after = withActivations(cib, edited.cib);
+    const activated = withActivations(cib, edited.cib);
+    const findings = await findingsOf({ before: cib, after: activated }, askThrough(this.#session));
+    const after = findings?.cib ?? activated;
     if (configSection(cib, "resources") !== configSection(after, "resources"))
       this.#dataWarnings ??= await (await import("./data-warnings.ts")).dataWarnings(this.#session, {
         before: cib,
@@ -153,6 +158,7 @@ export class Change {
       ...checked,
       ...(this.#dataWarnings ?? []),
       ...removals,
+      ...cautions(findings?.gaps.length ? [`${abridged(findings.gaps, MAX_GAPS)}, so the plan may differ.`] : []),
       ...(size ? [problem("above-measured-size", size)] : []),
       ...aclWarnings(cib, after),
     ];

@@ -20,6 +20,7 @@ import {
 } from "../../services/switchovers.ts";
 import { type AgentCaller, callAgent, describeAgent } from "../agent-requests.ts";
 import type { Goal } from "../wait/goal.ts";
+import { askThrough, findingsOf, refuseDoubles, withStatusOf } from "./resumption.ts";
 import type { PreviewOptions } from "./types.ts";
 
 /** Includes the wait for a monitor that is running. */
@@ -55,14 +56,20 @@ interface VetoOptions extends PreviewOptions {
  */
 export async function checkVetoes(
   session: AgentCaller,
-  before: Element,
-  after: Element,
+  recorded: Element,
+  changed: Element,
   options: VetoOptions,
   goal?: Goal,
 ): Promise<void> {
-  if (options.forceSwitchover || changesOnlyDrbdFences(before, after)) return;
+  if (options.forceSwitchover || changesOnlyDrbdFences(recorded, changed)) return;
   // A client from which ACLs hide a part of the CIB cannot plan, so the node asks the agents for it (api/acl/veto.ts).
-  if (isPartialView(before)) return;
+  if (isPartialView(recorded)) return;
+
+  // At the end of a maintenance, the primaries are those that probes find.
+  const findings = await findingsOf({ before: recorded, after: changed }, askThrough(session));
+  if (findings !== undefined) refuseDoubles(findings);
+  const after = findings?.cib ?? changed;
+  const before = findings === undefined ? recorded : withStatusOf(recorded, after);
 
   const { resources } = clusterStatus(before);
   const promoted = await promotedWithVeto(session, resources);

@@ -8,7 +8,7 @@ import { isConnected, remoteNodes } from "../cib/remote-nodes.ts";
 import { NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
-import { flagName, lifetimeName, lifetimeOf, objectionText, type Setting } from "../records/lifetimes.ts";
+import { flagName, lifetimeName, type Setting } from "../records/lifetimes.ts";
 import { INTEGER } from "../validate/values.ts";
 import { isTrue } from "../values/text.ts";
 import {
@@ -136,20 +136,6 @@ function silenceNotes(cib: Element, name: string): string[] {
 
 /** Maintenance of a node, or of the whole cluster when no node is given. */
 export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): EditResult {
-  const result = maintenanceFlagEdits(cib, wanted, node);
-  if (wanted || "refused" in result) return result;
-
-  // The probes at the end of a lifetime are not recorded, so no plan reflects what they have found.
-  const found = node === undefined ? undefined : findAnyNode(cib, node);
-  const name = found === undefined || "refused" in found ? undefined : found.name;
-  const { until, objection } = lifetimeOf(cib, { mode: "maintenance", ...given({ node: name }) }) ?? {};
-  if (objection === undefined) return result;
-
-  const caution = `This maintenance was to end at ${until}. ${objectionText(objection)}`;
-  return { ...result, notes: [...result.notes, caution], cautions: [...(result.cautions ?? []), caution] };
-}
-
-function maintenanceFlagEdits(cib: Element, wanted: boolean, node: string | undefined): EditResult {
   const optionTarget = propertyTarget(cib);
   const now = isTrue(readOption(optionTarget, "maintenance-mode"));
   if (node !== undefined) return nodeMaintenanceEdits(cib, node, wanted, now);

@@ -83,11 +83,6 @@ export function lifetimeOf(cib: Element, { mode, node }: Setting): Lifetime | un
   return lifetimesIn(cib).find((lifetime) => lifetime.mode === mode && lifetime.node === node);
 }
 
-/** Explains an objection. It follows a sentence that names the end of the lifetime. */
-export function objectionText(objection: string): string {
-  return `At that time, ${objection} After a change by hand, "systole resource cleanup" records the present state.`;
-}
-
 /**
  * Deletes each lifetime whose flag is cleared, by whatever means. Otherwise it would end the next standby or
  * maintenance.

@@ -23,12 +23,6 @@ export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
 export const YIELD_AFTER_MS = 5000;
 
-/**
- * A requested monitor of an active service is sent with this interval, so that it does not count as a probe. A probe
- * that finds the service stopped would end its start record.
- */
-const MONITOR_INTERVAL_MS = 10_000;
-
 const STATES: ReadonlyMap<number, string> = new Map([
   [OCF.notRunning, "stopped"],
   [OCF.ok, "running"],
@@ -154,9 +148,11 @@ export class Requests {
         parameters: state.active ? parameters : request.parameters,
         meta: { ...withoutNotification(meta), ...request.meta },
         timeoutMs: deadlineMs - nowMs,
-        intervalMs: request.verb === "monitor" && state.active ? MONITOR_INTERVAL_MS : 0,
+        // As a probe, in which an agent repairs nothing.
+        intervalMs: 0,
       };
       const placement = request.verb === "monitor" ? this.#deps.placementOf(resource.id) : undefined;
+      state.wasUnmanaged ||= placement?.isUnmanaged === true;
       this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement) });
     }
   }
@@ -219,7 +215,8 @@ function monitorResponse({ rc, reason }: ExitStatus, wasActive: boolean): Reques
 }
 
 function responseOf({ request: { verb }, call }: PendingRequest, outcome: AgentOutcome): RequestOutcome {
-  const exit = exitStatusOf(outcome, false);
+  const state = outcome.outdated?.state;
+  const exit = exitStatusOf(state ? { outcome: "state", state } : outcome, false);
   if (verb === "monitor" && exit.status === "done") return monitorResponse(exit, call?.state.active === true);
   if (verb === "reload" && outcome.outcome === "error" && outcome.code === "unimplemented")
     return { outcome: "refused", code: "reload-unsupported", reason: outcome.reason };

@@ -17,6 +17,7 @@ import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
 import { restoreLeftovers } from "../maintenance/left-running.ts";
 import { describeOrphans } from "../maintenance/orphans.ts";
+import { probeResumed } from "../maintenance/resumed.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { changesStatus } from "../remote/pseudo-actions.ts";
@@ -274,6 +275,7 @@ export class Planning {
 
     // Complete the status that the scheduler reads.
     restoreLeftovers(context);
+    probeResumed(context);
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     this.#corrections.reconcile(context, false);

@@ -1,0 +1,118 @@
+// Finds out what runs before a change makes resources managed again, by the probes that the coordinator will then
+// repeat (services/controller/maintenance/resumed.ts). These are not recorded: if only one node is in maintenance, the
+// cluster would act on them at once.
+
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
+import { withResult } from "../../formats/simulate/history-edit.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
+import { isLastOperation } from "../../model/history/entries.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
+import { refused } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
+import { type Uncertain, uncertainFacts } from "../../services/controller/maintenance/resumed.ts";
+import { historyPath } from "../../services/controller/status/history.ts";
+
+import type { Cluster } from "../../services/scheduler/mod.ts";
+import { currentDigests, readCluster } from "../../services/scheduler/read.ts";
+
+/** Three times the default timeout of a monitor. */
+const PROBE_TIMEOUT_MS = 60_000;
+const CONCURRENT_PROBES = 16;
+
+const RESULTS: Readonly<Record<string, number>> = { stopped: OCF.notRunning, running: OCF.ok, promoted: OCF.promoted };
+const DIGESTS = ["op-digest", "op-force-restart", "op-restart-digest", "op-secure-params", "op-secure-digest"];
+
+export type Ask = (node: string, question: PeerAgentRequest) => Promise<ApiResult<"agent-request">>;
+
+export interface Findings {
+  /** The CIB with the results in its status. */
+  readonly cib: Element;
+  /** Clauses that name what could not be probed. Its recorded state stands in. */
+  readonly gaps: readonly string[];
+  /** Clauses that name what runs twice, or has too many primaries. No clause quotes an agent. */
+  readonly doubles: readonly string[];
+}
+
+/** `after`: the CIB after the change. `resumed`: the result of `resumedScope`. */
+export async function findingsIn(after: Element, resumed: readonly string[], ask: Ask): Promise<Findings> {
+  const options = scheduleOptionsAt(Date.now());
+  const cluster = readCluster(after, options);
+  const uncertain = uncertainFacts(cluster, resumed);
+  const limit = concurrencyLimit(CONCURRENT_PROBES);
+  const gaps: string[] = [];
+  /** One timeout is enough for a node, or hung agents could hold the answer for hours. */
+  const silent = new Set<string>();
+
+  const probe = async (one: Uncertain): Promise<CibEdit[]> => {
+    const { historyId: resource, node } = one.fact;
+    const question = { resource, call: { verb: "monitor" }, timeoutMs: PROBE_TIMEOUT_MS } as const;
+    const answer = silent.has(node.name) ? undefined : await ask(node.name, question);
+    if (answer?.outcome === "done") return probeEdits(cluster, one, RESULTS[answer.text] ?? OCF.genericError);
+    if (answer?.code === "agent-refused") return probeEdits(cluster, one, OCF.genericError);
+
+    if (answer?.code === "timeout") silent.add(node.name);
+    gaps.push(`${resource} could not be probed on ${node.name}`);
+    return [];
+  };
+
+  const edits = await Promise.all(uncertain.map((one) => limit(() => probe(one))));
+  const found = applyEdits(after, edits.flat());
+  if (!found.ok) throw refused(found.code, found.reason);
+
+  const ids = new Set(uncertain.map(({ instance }) => instance.primitive.id));
+  return { cib: found.cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(found.cib, options), ids) };
+}
+
+/**
+ * Replaces a history by the result of a probe. A service that the cluster has started keeps the parameters of that
+ * start, and any other gets the configured ones.
+ */
+function probeEdits({ definitions }: Cluster, { instance, fact }: Uncertain, result: number): CibEdit[] {
+  const { history, historyId: resource, node, role } = fact;
+  const last = history?.children.find(isLastOperation);
+  if (history === undefined || last === undefined) return [];
+
+  const recorded = Object.fromEntries(DIGESTS.map((name) => [name, last.attributes[name]]));
+  const digests =
+    role === "Stopped" ? { ...recorded, ...currentDigests(definitions, instance.primitive, node, last) } : recorded;
+  const ran = {
+    resource,
+    operation: "monitor",
+    intervalMs: 0,
+    target: OCF.notRunning,
+    result,
+    exitReason: "",
+    node: node.name,
+  };
+  const probed = withResult(withChildren(history, []), ran, scheduleOptionsAt(Date.now()));
+  const element = withChildren(
+    probed,
+    probed.children.map((entry) => withAttributes(entry, digests)),
+  );
+  return [{ edit: "put", parent: historyPath(node.id), element }];
+}
+
+function doublesIn({ instances }: Cluster, ids: ReadonlySet<string>): string[] {
+  const probed = instances.filter(({ primitive }) => ids.has(primitive.id));
+  return [...groupBy(probed, ({ primitive }) => primitive)].flatMap(([{ id }, copies]) => {
+    const online = (facts: Cluster["instances"][number]["active"]) =>
+      facts.filter(({ node }) => node.presence === "online");
+    const names = (facts: ReturnType<typeof online>) =>
+      facts
+        .map(({ node }) => node.name)
+        .sort()
+        .join(" and ");
+
+    const primaries = online(copies.flatMap(({ active }) => active)).filter(({ role }) => role === "Promoted");
+    if (primaries.length > (copies[0]?.service.pool?.promotedMax ?? 1))
+      return `${id} is the primary on ${names(primaries)}`;
+
+    const twice = copies.find(({ multiplyActive, active }) => multiplyActive && online(active).length > 1);
+    return twice === undefined ? [] : `${id} runs on ${names(online(twice.active))}`;
+  });
+}

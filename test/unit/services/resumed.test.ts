@@ -1,0 +1,123 @@
+// Tests that the cluster probes what it manages again before it acts, and that a preview predicts the outcome.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { planChange } from "../../../runtime/client/change/plan.ts";
+import { findingsOf } from "../../../runtime/client/change/resumption.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { maintenanceEdits, propertyEdits } from "../../../runtime/model/edits/cluster.ts";
+import type { EditResult } from "../../../runtime/model/edits/plan.ts";
+import { manageEdits } from "../../../runtime/model/edits/resource.ts";
+import { clone, type Parts, prefers, service } from "../options/configuration.ts";
+import { Running } from "../options/running.ts";
+
+type Switch = (cib: Element, isOn: boolean) => EditResult;
+
+const SCOPES: Record<string, Switch> = {
+  "the cluster": (cib, isOn) => maintenanceEdits(cib, isOn),
+  "the property": (cib, isOn) => propertyEdits(cib, "maintenance-mode", `${isOn}`),
+  "the node": (cib, isOn) => maintenanceEdits(cib, isOn, "n1"),
+  "the resource": (cib, isOn) => manageEdits(cib, "web", !isOn),
+};
+
+const STICKY = { resources: service("web", { "resource-stickiness": "200" }), constraints: prefers("web", "n1") };
+
+/** web runs on n1, and is unmanaged. */
+function unmanaged(toggle: Switch, parts: Parts = STICKY): Running {
+  const cluster = Running.settled(parts).change((cib) => toggle(cib, true));
+  cluster.actions.length = 0;
+  return cluster;
+}
+
+function byHand(cluster: Running, states: Record<number, "running" | "promoted">, resource = "web"): Running {
+  for (const { id, services } of cluster.nodes) {
+    const state = states[id];
+    if (state === undefined) services.delete(resource);
+    else services.set(resource, state);
+  }
+  return cluster;
+}
+
+async function preview(cluster: Running, toggle: Switch) {
+  const before = cluster.cib;
+  const edited = applyEdits(before, toggle(before, false).edits);
+  const findings = await findingsOf({ before, after: edited.cib }, async (node, { resource }) => {
+    const text = cluster.nodes.find(({ name }) => name === node)?.services.get(resource) ?? "stopped";
+    return { outcome: "done", text };
+  });
+  assert.ok(findings);
+  return { doubles: findings.doubles, verbs: planChange(before, findings.cib).actions.map(({ verb }) => verb) };
+}
+
+const verbsOf = ({ actions }: Running) => actions.map(({ action }) => action);
+
+for (const [scope, toggle] of Object.entries(SCOPES)) {
+  test(`${scope}: a service that was moved by hand is adopted`, async () => {
+    const cluster = byHand(unmanaged(toggle), { 3: "running" });
+    assert.deepEqual(await preview(cluster, toggle), { doubles: [], verbs: [] });
+
+    cluster.change((cib) => toggle(cib, false)).pass(60_000);
+    assert.deepEqual([cluster.where("web"), verbsOf(cluster)], [["n3"], []]);
+  });
+
+  test(`${scope}: a service that was stopped by hand is started, as the preview says`, async () => {
+    const cluster = byHand(unmanaged(toggle), {});
+    assert.deepEqual(await preview(cluster, toggle), { doubles: [], verbs: ["Start"] });
+
+    cluster.change((cib) => toggle(cib, false)).pass(60_000);
+    assert.deepEqual([cluster.where("web"), verbsOf(cluster)], [["n1"], ["start"]]);
+  });
+
+  test(`${scope}: a second copy is found`, async () => {
+    const cluster = byHand(unmanaged(toggle), { 1: "running", 2: "running" });
+    assert.equal((await preview(cluster, toggle)).doubles.length, 1);
+    assert.equal(
+      cluster
+        .change((cib) => toggle(cib, false))
+        .pass(60_000)
+        .where("web").length,
+      1,
+    );
+  });
+}
+
+const toggle: Switch = (cib, isOn) => maintenanceEdits(cib, isOn);
+
+test("the next coordinator probes if the last one is lost at the end", () => {
+  const cluster = byHand(unmanaged(toggle, { ...STICKY, constraints: prefers("web", "n2") }), { 3: "running" });
+  // n1 dies as soon as it would act on the commit.
+  cluster.beforeEffect = (id, effect) => {
+    const isEnd = id === 1 && JSON.stringify(effect).includes("history-clear");
+    if (isEnd) cluster.kill(1);
+    return isEnd;
+  };
+  const { edits } = toggle(cluster.cib, false);
+  cluster.input(3, { type: "change", request: { id: "end", edits, who: "test", why: "" } });
+  assert.equal(cluster.pass().node(1).up, false);
+
+  cluster.view([2, 3]);
+  assert.deepEqual([cluster.pass(60_000).where("web"), cluster.nodesOf("start", "web")], [["n3"], []]);
+});
+
+test("two primaries are found, and one that was promoted by hand is no double", async () => {
+  const cluster = unmanaged(toggle, { resources: clone("db", { promotable: "true" }) });
+  byHand(cluster, { 1: "promoted", 2: "promoted", 3: "running" }, "db");
+  assert.equal((await preview(cluster, toggle)).doubles.length, 1);
+  byHand(cluster, { 1: "running", 2: "promoted", 3: "running" }, "db");
+  assert.deepEqual((await preview(cluster, toggle)).doubles, []);
+});
+
+test("a parameter that has changed meanwhile still restarts the service", async () => {
+  const cluster = unmanaged(toggle);
+  const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "web" }];
+  const pair = [...path, { name: "instance_attributes", id: "own" }, { name: "nvpair", id: "size" }];
+  cluster.change(() => ({ edits: [{ edit: "set", path: pair, attributes: { name: "size", value: "2" } }] }));
+  assert.deepEqual((await preview(cluster, toggle)).verbs, ["Restart"]);
+});
+
+test("a failure that on-fail has made lasting stays", () => {
+  const cluster = Running.settled({ ...STICKY, resources: service("web", {}, { "on-fail": "stop" }) }).crash();
+  cluster.change((cib) => toggle(cib, true)).change((cib) => toggle(cib, false));
+  assert.deepEqual(cluster.pass(60_000).where("web"), []);
+});
