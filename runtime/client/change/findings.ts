@@ -10,10 +10,12 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { isLastOperation } from "../../model/history/entries.ts";
+import { parseScore } from "../../model/values/score.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
+import { attributeEdit } from "../../services/attributes/edits.ts";
 import { type Uncertain, uncertainFacts } from "../../services/controller/maintenance/resumed.ts";
 import { historyPath } from "../../services/controller/status/history.ts";
 
@@ -38,6 +40,11 @@ export interface Findings {
   readonly doubles: readonly string[];
 }
 
+interface Probed extends Uncertain {
+  /** An OCF exit code. */
+  readonly result: number;
+}
+
 /** `after`: the CIB after the change. `resumed`: the result of `resumedScope`. */
 export async function findingsIn(after: Element, resumed: readonly string[], ask: Ask): Promise<Findings> {
   const options = scheduleOptionsAt(Date.now());
@@ -48,20 +55,26 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
   /** One timeout is enough for a node, or hung agents could hold the answer for hours. */
   const silent = new Set<string>();
 
-  const probe = async (one: Uncertain): Promise<CibEdit[]> => {
+  const probe = async (one: Uncertain): Promise<Probed[]> => {
     const { historyId: resource, node } = one.fact;
     const question = { resource, call: { verb: "monitor" }, timeoutMs: PROBE_TIMEOUT_MS } as const;
     const answer = silent.has(node.name) ? undefined : await ask(node.name, question);
-    if (answer?.outcome === "done") return probeEdits(cluster, one, RESULTS[answer.text] ?? OCF.genericError);
-    if (answer?.code === "agent-refused") return probeEdits(cluster, one, OCF.genericError);
+    if (answer?.outcome === "done") return [{ ...one, result: RESULTS[answer.text] ?? OCF.genericError }];
+    if (answer?.code === "agent-refused") return [{ ...one, result: OCF.genericError }];
 
     if (answer?.code === "timeout") silent.add(node.name);
     gaps.push(`${resource} could not be probed on ${node.name}`);
     return [];
   };
 
-  const edits = await Promise.all(uncertain.map((one) => limit(() => probe(one))));
-  const found = applyEdits(after, edits.flat());
+  const probed = (await Promise.all(uncertain.map((one) => limit(() => probe(one))))).flat();
+  const edits = [
+    ...probed.flatMap((one) => probeEdits(cluster, one)),
+    ...[...groupBy(probed, ({ instance }) => instance.primitive).values()].flatMap((copies) =>
+      scoreEdits(after, copies),
+    ),
+  ];
+  const found = applyEdits(after, edits);
   if (!found.ok) throw refused(found.code, found.reason);
 
   const ids = new Set(uncertain.map(({ instance }) => instance.primitive.id));
@@ -72,7 +85,7 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
  * Replaces a history by the result of a probe. A service that the cluster has started keeps the parameters of that
  * start, and any other gets the configured ones.
  */
-function probeEdits({ definitions }: Cluster, { instance, fact }: Uncertain, result: number): CibEdit[] {
+function probeEdits({ definitions }: Cluster, { instance, fact, result }: Probed): CibEdit[] {
   const { history, historyId: resource, node, role } = fact;
   const last = history?.children.find(isLastOperation);
   if (history === undefined || last === undefined) return [];
@@ -95,6 +108,21 @@ function probeEdits({ definitions }: Cluster, { instance, fact }: Uncertain, res
     probed.children.map((entry) => withAttributes(entry, digests)),
   );
   return [{ edit: "put", parent: historyPath(node.id), element }];
+}
+
+/**
+ * Moves the best promotion score of a primitive to a copy that was promoted by hand, and takes it from a primary that
+ * was stopped or demoted. The agent will do so in the real probes, but the scores of these are dropped.
+ */
+function scoreEdits(cib: Element, copies: readonly Probed[]): CibEdit[] {
+  const nameOf = ({ fact }: Probed) => `master-${fact.historyId}`;
+  const best = Math.max(...copies.map((one) => parseScore(one.fact.node.attributes.get(nameOf(one)) ?? "0") ?? 0));
+
+  return copies.flatMap((one) => {
+    const isPromoted = one.result === OCF.promoted;
+    if (isPromoted === (one.fact.role === "Promoted") || one.result === OCF.genericError) return [];
+    return attributeEdit(cib, one.fact.node.id, nameOf(one), isPromoted ? `${best}` : null) ?? [];
+  });
 }
 
 function doublesIn({ instances }: Cluster, ids: ReadonlySet<string>): string[] {

@@ -100,12 +100,16 @@ test("the next coordinator probes if the last one is lost at the end", () => {
   assert.deepEqual([cluster.pass(60_000).where("web"), cluster.nodesOf("start", "web")], [["n3"], []]);
 });
 
-test("two primaries are found, and one that was promoted by hand is no double", async () => {
-  const cluster = unmanaged(toggle, { resources: clone("db", { promotable: "true" }) });
+test("two primaries are found, and the preview keeps one that was promoted by hand", async () => {
+  const cluster = Running.settled({ resources: clone("db", { promotable: "true" }) });
+  for (const id of [1, 2, 3])
+    cluster.input(id, { type: "attribute", name: "master-db", value: `${id === 1 ? 100 : id}` });
+  cluster.pass().change((cib) => toggle(cib, true));
+
   byHand(cluster, { 1: "promoted", 2: "promoted", 3: "running" }, "db");
   assert.equal((await preview(cluster, toggle)).doubles.length, 1);
   byHand(cluster, { 1: "running", 2: "promoted", 3: "running" }, "db");
-  assert.deepEqual((await preview(cluster, toggle)).doubles, []);
+  assert.deepEqual(await preview(cluster, toggle), { doubles: [], verbs: [] });
 });
 
 test("a parameter that has changed meanwhile still restarts the service", async () => {
