@@ -27,6 +27,7 @@ import {
 import { reinit } from "./redis/reinit.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./redis/replica.ts";
 import { DAY_MS, isAlive, type Reading, read, withServer, withServerBriefly } from "./redis/server.ts";
+import { withRepeatedShutdown } from "./redis/shutdown.ts";
 import { bringUp, reportWaiting, untilResponding } from "./redis/startup.ts";
 import { vetoStop } from "./redis/stop-veto.ts";
 import { checkPort, stopStrayServer, strayCheck, strayServer } from "./redis/stray.ts";
@@ -245,7 +246,8 @@ export default defineResourceAgent({
     if (!isRunning && (await isInPhase(ctx, "loading"))) await recordPhase(ctx, "unloadable");
 
     const stop = async () => ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
-    await (isRunning && !(await isHung(ctx).catch(() => true)) ? withFinalPersistence(ctx, stop) : stop());
+    const isResponding = isRunning && !(await isHung(ctx).catch(() => true));
+    await (isResponding ? withFinalPersistence(ctx, () => withRepeatedShutdown(ctx, stop())) : stop());
     // A full disk must not fail the stop.
     if (isRunning) await recordStop(ctx).catch(() => undefined);
     await stopStrayServer(ctx);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -106,6 +106,13 @@ test("a start loads the newest data", { skip }, async (t) => {
     await eventually(() => cli("INFO").includes("aof_rewrite_in_progress:0"), "the rewrite");
     cli("SET key new");
     assert.deepEqual(await outcome(), ["new"]);
+  });
+
+  await t.test("the first append-only file, during which Redis ignores a stop", async () => {
+    const { cli, outcome } = await serve("initial", `logfile ${root}/initial.log`);
+    cli("SET key new\nCONFIG SET rdb-key-save-delay 2000000\nCONFIG SET appendonly yes");
+    assert.deepEqual(await outcome(), ["new"]);
+    assert.match(readFileSync(`${root}/initial.log`, "utf8"), /can't exit.*ready to exit/s);
   });
 
   await t.test("nothing, if the data is in another directory", async () => {
