@@ -83,7 +83,8 @@ export async function candidateOf(identity: ProcessIdentity, command: readonly s
     hasLeftOrigin,
     variable,
     sharesMounts: view === files.view,
-    isInContainer: hasOwnNamespace(thread, "pid") || hasOwnNamespace(thread, "net"),
+    /** Also for a launcher such as `unshare --pid`, which is credited with the sockets of its children. */
+    isInContainer: ["pid", "pid_for_children", "net"].some((kind) => hasOwnNamespace(thread, kind)),
     /** The identity of the file that a path names for this process. */
     identify: (path: string) => files.identify(resolve("/", origin ?? "", path), view),
     /** The same for the target of one of its links in /proc. */

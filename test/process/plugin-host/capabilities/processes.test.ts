@@ -223,6 +223,18 @@ test("in another mount namespace or root, only the same files make a copy", {
   assert.deepEqual([await act("end", search), isGone(unknown.pid)], ["generic", false]);
 });
 
+test("the launcher of another PID namespace is no proven copy", { skip: requires("namespaces") }, async () => {
+  const script = writeScript("contained.cjs", `#!${process.execPath}\n${LISTEN}`);
+  const { printed: port } = await startByHand("unshare", ["--mount", "--pid", "--kill-child", script]);
+
+  const found = await act("find", [script, [], [{ protocol: "tcp", host: "127.0.0.1", port }]]);
+  assert.ok(Array.isArray(found) && found.length > 0);
+  assert.deepEqual(
+    found.filter(([, , match]) => match === "command" || match === "program"),
+    [],
+  );
+});
+
 test("a copy is found behind a wrapper that calls exec, and behind a shim", async () => {
   const script = writeScript("wrapped", IDLE);
   const wrapperOf = (shard: number) =>
