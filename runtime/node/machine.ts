@@ -66,7 +66,7 @@ export function createMachine(
       detectionTimeoutMs: config.detectionTimeoutMs,
       runId: randomUUID(),
       epochMs: start.startedEpochMs,
-      boot: machineBootId(),
+      boot: machineBootId(config.stateDirectory),
       recorded: recordedResources(config.stateDirectory),
       ...parts,
       tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),

@@ -23,8 +23,10 @@ export function isThisMachine({ uuid }: MachineIdentity): boolean {
   return isSameMachine(given({ uuid: firmwareUuid() }), given({ uuid })) === true;
 }
 
-function firmwareUuid(): string | undefined {
-  return tryOrUndefined(() => readFileSync(UUID_FILE, "utf8").trim());
+/** Undefined if the firmware has none, or only a placeholder. */
+export function firmwareUuid(root = ""): string | undefined {
+  const uuid = tryOrUndefined(() => readFileSync(`${root}${UUID_FILE}`, "utf8").trim());
+  return bytesOf(uuid) && uuid;
 }
 
 /**

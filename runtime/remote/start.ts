@@ -100,7 +100,7 @@ async function assemble(
     scheduleRemoteOutputExpiry({ plugins, timers: realTimers }),
   );
 
-  const identity = { name: node, incarnation, boot: machineBootId(), version: releaseVersion() };
+  const identity = { name: node, incarnation, boot: machineBootId(config.stateDirectory), version: releaseVersion() };
   const machine = new RemoteDaemon({ ...identity, ownership, recorded: () => plugins.startedResources() });
   let onEnd: (end: DaemonEnd) => void = () => {};
   const ended = new Promise<DaemonEnd>((resolve) => {

@@ -42,8 +42,11 @@ export function statusBoot(cib: Element, id: string): string {
  */
 export function compareBoots(before = "", now = ""): "unknown" | "same" | "rebooted" | "replaced" {
   if (before === "" || now === "") return "unknown";
-  if (before === now) return "same";
-  return before.split(".")[0] === now.split(".")[0] ? "rebooted" : "replaced";
+  const [machineBefore, bootBefore] = before.split(".");
+  const [machineNow, bootNow] = now.split(".");
+  // MACHINE can change within a boot, if a moved disk loses its state directory or goes back to release 0.4.0.
+  if (bootBefore === bootNow) return "same";
+  return machineBefore === machineNow ? "rebooted" : "replaced";
 }
 
 /** Whether nothing of the earlier boot is left on the machine that the node has now. */

@@ -22,7 +22,7 @@ const INTERRUPTED = /^node\.json\.(destroyed-\w+)$/;
 /** What Systole writes into each directory. */
 const CONFIG_NAMES = /^(node\.json|node\.log|cluster\.key|control\.sock|plugins\.d)($|\.)/;
 const STATE_NAMES =
-  /^(cib|lock|incarnation|fencing|plugins|secrets|replicas|watchdog-armed|events|availability|tickets)($|[.-])/;
+  /^(cib|lock|incarnation|first-machine|fencing|plugins|secrets|replicas|watchdog-armed|events|availability|tickets)($|[.-])/;
 
 export interface DestroyOptions {
   readonly directory: string;
