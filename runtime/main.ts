@@ -38,6 +38,7 @@ import type { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { trackingFindings } from "./node/diagnostics/own-unit.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import {
+  endIfCopy,
   endIfOutdated,
   followVirtualIps,
   guardVirtualIps,
@@ -437,7 +438,7 @@ async function assemble(
 
   await network.surveyed;
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets, reporting }, hello));
-  closers.push(watchPeers(host, network, losses), restartForOlderPeers(host));
+  closers.push(watchPeers(host, network, losses), restartForOlderPeers(host), endIfCopy(host));
 
   host.start();
   attachMachineChecks(served);

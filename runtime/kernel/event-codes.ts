@@ -9,9 +9,12 @@ import type { ErrorCode } from "./error-codes.ts";
 export const EVENT_CODES = [
   // Membership and the network
   "channel-broken",
+  "copy-refused",
+  "copy-suspected",
   "departed",
   "exit",
   "main-hung",
+  "node-copied",
   "node-down",
   "node-failing",
   "node-online",

@@ -74,6 +74,8 @@ export const FEATURES = {
   /** `reload` in a request to an agent. */
   requestedReloads: 8,
 
+  /** A node understands the notice that it is a copy of another machine. */
+  copyNotices: 9,
   /** A coordinator maintains and obeys the records that bind a service to its data. */
   dataBindings: 9,
   /** A coordinator counts the fences that a resource causes, and ends their loop. */

@@ -71,6 +71,29 @@ export function restartForOlderPeers(host: NodeHost): () => void {
   });
 }
 
+/**
+ * Ends a node that a peer has found to be a copy (node/network/copies.ts). If it was told too late and may have started
+ * services, it stops those first.
+ */
+export function endIfCopy(host: NodeHost): () => void {
+  let mayHaveServices = false;
+
+  const changed = (): void => {
+    mayHaveServices ||= runsServices(host.standing);
+  };
+  const end = (text: string): void => {
+    if (host.stopping) return;
+    if (mayHaveServices) host.shutdown();
+    else host.abandon({ code: EXIT.config, text, withServices: false });
+  };
+  return host.events.listen({
+    changed,
+    event: ({ code, text }) => {
+      if (code === "copy-refused") realTimers.soon(() => end(text));
+    },
+  });
+}
+
 /** Publishes the state of the links that virtual IPs need, and announces these addresses again after a partition. */
 export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
   const deps = { self, host, timers: realTimers, moment: momentNow };

@@ -11,6 +11,7 @@ import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
 import { openFileHelper } from "../os/files/helper-process.ts";
 import { logFailedRequest, stackOf } from "../os/log.ts";
+import { announceAddresses } from "../os/neighbours.ts";
 import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
 import { realTimers } from "../os/timers.ts";
@@ -453,6 +454,8 @@ export class NodeHost {
       case "late":
         // A peer's heartbeats are late, so idle agents are started in case it fails.
         void this.#deps.plugins.expectResources();
+        // Or they go to a copy of this machine, which has taken its address. A member takes it back, and a copy is none.
+        if ((this.standing?.view.members.length ?? 0) > 1) announceAddresses(message.addresses);
         break;
       case "hung":
         this.#recorder.note(

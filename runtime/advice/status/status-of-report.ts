@@ -147,12 +147,13 @@ export function isLinkLost(report: StatusReport, peer: Peer, link: number): bool
  * losing the last would cause a failover.
  */
 function peerProblems(report: StatusReport, peer: Peer): Problem[] {
-  const { name, lastDrop, isTooOld } = peer;
+  const { name, lastDrop, isTooOld, isCopied } = peer;
+  const dropCode = isTooOld ? "node-too-old" : isCopied ? "node-copied" : "packets-dropped";
   const { links, downLinks = [] } = report.transport;
   // A local link that is down is reported once, not for each peer.
   const lost = peer.links.filter((_, link) => !downLinks.includes(links[link] ?? "") && isLinkLost(report, peer, link));
   return [
-    ...(lastDrop === undefined ? [] : [problem(isTooOld ? "node-too-old" : "packets-dropped", name, lastDrop)]),
+    ...(lastDrop === undefined ? [] : [problem(dropCode, name, lastDrop)]),
     ...lost.map(({ address, silenceMs }) => problem("link-lost", name, address, silenceMs)),
   ];
 }

@@ -65,6 +65,11 @@ export const DAEMON = {
       return { ...withFix(title, "Check the cable, interface and firewall of that network."), subject: address };
     },
   },
+  "node-copied": {
+    severity: "warning",
+    meaning: "Two machines run as the same node, as when a backup is booted beside its original.",
+    describe: (peer: string, text: string) => quoting("Two machines run as one node")(text, peer),
+  },
   "node-too-old": {
     severity: "warning",
     blocks: ["upgrade"],

@@ -3,7 +3,7 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import type { CopyNotice, RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import type { Decrypted } from "../network/encryption.ts";
 import type { AnnounceOrder, FromNetwork, RemovalOrder } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, introduction, splitAnnouncement } from "./announcements.ts";
@@ -60,7 +60,7 @@ export class Outsiders {
     if (of !== undefined) this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...rank });
   }
 
-  receive({ from }: Decrypted, datagram: RosterDatagram): void {
+  receive({ from }: Decrypted, datagram: Exclude<RosterDatagram, CopyNotice>): void {
     const { incarnation, report } = this.#deps;
     if (datagram.type === "removed") {
       const { of, version, era = 0 } = datagram;

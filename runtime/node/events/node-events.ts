@@ -11,7 +11,14 @@ import type { Observers } from "../observers.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** Notes of the network thread that occur in every healthy cluster. */
-const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);
+const ORDINARY_NOTES: ReadonlySet<string> = new Set([
+  "copy-suspected",
+  "peer-heard",
+  "peer-left",
+  "peer-restarted",
+  "replayed",
+  "woke",
+]);
 
 export interface NodeEventsDeps {
   readonly observers: Observers;

@@ -77,6 +77,8 @@ export interface CipherOptions extends ClusterKeys {
   readonly featureLevel: number;
   readonly peers: readonly NodeId[];
   readonly generation?: number | undefined;
+  /** Whether a peer's later incarnation may not replace the known one yet (copies.ts). */
+  readonly holdsBack?: (sender: Omit<Decrypted, "bytes">) => boolean;
 }
 
 interface PeerSession {
@@ -163,7 +165,7 @@ export class DatagramCipher {
    * address. Without that check, a node configured with another's id would pass for its later incarnation, and the
    * other would be fenced.
    */
-  decrypt(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
+  decrypt(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure | "held-back" {
     const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
     const fault = this.#checkHeader(bytes, this.#peers);
     if (fault !== undefined) return fault;
@@ -191,6 +193,7 @@ export class DatagramCipher {
     if (state === undefined) {
       // Only a later incarnation replaces the known one; an earlier one must be a replay.
       if (known !== undefined && known.incarnation >= incarnation) return "old-life";
+      if (known !== undefined && this.#options.holdsBack?.({ from, incarnation, featureLevel })) return "held-back";
       state = { session: Buffer.from(session), incarnation, keys, window: new ReplayWindow() };
       this.#sessions.set(from, state);
     }

@@ -4,6 +4,7 @@
 // A starting node must not take them for absent: they may be the running cluster, which it would fence. So the network
 // thread withholds the first view while the node is alone and hears one. Without a view, the node machine does nothing
 // under any quorum rule or backend: it does not fence, arm its watchdog, or touch the services that it has kept.
+// A node that may be a copy of another machine waits in the same way (copies.ts).
 
 import type { Timers } from "../../kernel/driver.ts";
 import { PREVIOUS_RELEASE } from "../../kernel/release.ts";
@@ -31,6 +32,7 @@ export class OlderPeers {
   /** The time at which each older peer counts as gone, by node name. */
   readonly #goneMs = new Map<string, number>();
   #isWaiting: boolean;
+  #waitsUntilMs = Number.NEGATIVE_INFINITY;
   #withheld: ViewMessage | undefined;
   #cancelTimer: () => void;
 
@@ -51,6 +53,11 @@ export class OlderPeers {
   /** The peer has sent a datagram of a supported release. Only silence or a view ends the wait of a starting node. */
   upgraded(name: string): void {
     if (!this.#isWaiting) this.#goneMs.delete(name);
+  }
+
+  /** Withholds the first view for this long, unless it has been reported already. */
+  wait(durationMs: number): void {
+    this.#waitsUntilMs = this.#deps.timers.nowMs() + durationMs;
   }
 
   /** For the status; undefined unless the peer runs an older release now. */
@@ -83,7 +90,7 @@ export class OlderPeers {
   }
 
   #proceedWhenGone(): void {
-    const remainingMs = Math.max(...this.#goneMs.values()) - this.#deps.timers.nowMs();
+    const remainingMs = Math.max(this.#waitsUntilMs, ...this.#goneMs.values()) - this.#deps.timers.nowMs();
     if (remainingMs > 0) this.#cancelTimer = this.#deps.timers.after(remainingMs, () => this.#proceedWhenGone());
     else this.#proceed();
   }

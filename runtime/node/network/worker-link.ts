@@ -3,6 +3,7 @@
 // That thread is named "pulse", also in error codes.
 
 import type { Worker } from "node:worker_threads";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { isErrorCode, SystoleError } from "../../os/errors.ts";
 import { stackOf } from "../../os/log.ts";
@@ -21,6 +22,9 @@ const NO_REPORT: TransportReport = { peers: [] };
 
 /** A worker that does not close in this time is left to the exit of the process. */
 const CLOSE_TIMEOUT_MS = 1_000;
+
+/** The notes that say why the first view is withheld. */
+const NO_VIEW_YET: ReadonlySet<EventCode> = new Set(["node-too-old", "copy-suspected"]);
 
 /** The messages that concern the node host. */
 export type NetworkMessage = Exclude<FromNetwork, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
@@ -188,7 +192,7 @@ class Link implements NetworkLink {
         this.#died(message.text);
         break;
       default:
-        if (message.type === "view" || (message.type === "note" && message.code === "node-too-old")) this.#onSurveyed();
+        if (message.type === "view" || (message.type === "note" && NO_VIEW_YET.has(message.code))) this.#onSurveyed();
         if (this.#events === undefined) this.#early.push(message);
         else this.#events.message(message);
     }

@@ -81,6 +81,7 @@ export interface PeerReport {
   readonly dropped: Readonly<Record<string, number>>;
   readonly lastDrop: string | undefined;
   readonly isTooOld?: boolean;
+  readonly isCopied?: boolean;
 }
 
 /** Traffic statistics since the start. */
@@ -99,7 +100,9 @@ export type FromNetwork =
   /** The transport cannot be opened. An expected failure. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
-  | Extract<WorkerEffect, { type: "deliver" | "note" | "watched" | "late" | "hung" | "confirmed" | "gone" }>
+  | Extract<WorkerEffect, { type: "deliver" | "note" | "watched" | "hung" | "confirmed" | "gone" }>
+  /** A peer's heartbeats are late. `addresses`: the IP addresses of this node's links. */
+  | { readonly type: "late"; readonly addresses: readonly string[] }
   | WatchdogReport
   | { readonly type: "report"; readonly id: number; readonly report: TransportReport }
   | { readonly type: "log"; readonly line: PluginLogLine }

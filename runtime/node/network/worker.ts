@@ -26,6 +26,7 @@ import type { Route } from "../../services/roster/contract.ts";
 import { Outsiders } from "../config/outsiders.ts";
 import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
+import { COPY_MEMORY_MS, Copies } from "./copies.ts";
 import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { OlderPeers } from "./older-peers.ts";
@@ -91,10 +92,17 @@ class NetworkThread {
     incarnation: start.incarnation,
     isReachable: (number) =>
       this.#counters.isReachable(this.#names.get(number) ?? "", start.timing.detectionTimeoutMs, nowMs()),
-    send: (number, datagram) => {
-      for (let link = 0; link < this.#routes.links; link += 1) this.#send(number, link, datagram);
-    },
+    send: (number, datagram) => this.#sendOnAllLinks(number, datagram),
     report: post,
+  });
+  readonly #copies = new Copies({
+    name: start.self.id,
+    incarnation: start.incarnation,
+    detectionTimeoutMs: start.timing.detectionTimeoutMs,
+    nameOf: (number) => this.#names.get(number) ?? `${number}`,
+    send: (number, notice) => this.#sendOnAllLinks(number, notice),
+    post,
+    onSuspected: () => this.#olderPeers.wait(COPY_MEMORY_MS),
   });
   #watchdog: ArmedWatchdog | undefined;
   #sbd: SbdMonitor | undefined;
@@ -114,7 +122,13 @@ class NetworkThread {
     const numbers = peers.map((peer) => peer.number);
     this.#routes = routes;
     this.#counters = new PeerCounters(cluster, peers);
-    this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers, generation: self.generation });
+    this.#cipher = new DatagramCipher({
+      ...start,
+      self: self.number,
+      peers: numbers,
+      generation: self.generation,
+      holdsBack: (sender) => this.#copies.holdsBack(sender, nowMs()),
+    });
     this.#unknownSenders = new UnknownSenders(this.#cipher);
     this.#setNodes(self, peers);
 
@@ -185,6 +199,7 @@ class NetworkThread {
     const sender = route.node;
     const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
+    if (decrypted === "held-back") return;
 
     // A removed node or a replaced machine never reaches the membership. Its announcements are still read, as are those
     // of unknown senders.
@@ -215,7 +230,11 @@ class NetworkThread {
       if (this.#tracksRoutes) this.#heard.add(route, atMs);
       const datagram = decoded.value;
       if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(decrypted, datagram);
-      else this.#driver.input({ type: "datagram", from: decrypted.from, link, datagram });
+      else if (datagram.type === "copy") this.#copies.receive(decrypted.from, datagram, atMs);
+      else {
+        this.#copies.received(decrypted.from, datagram, atMs);
+        this.#driver.input({ type: "datagram", from: decrypted.from, link, datagram });
+      }
     }
   }
 
@@ -227,6 +246,10 @@ class NetworkThread {
   #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
     for (const plain of this.#codec.encode(datagram))
       this.#routes.send(number, link, () => this.#cipher.encrypt(number, plain), datagram.type === "removed");
+  }
+
+  #sendOnAllLinks(number: number, datagram: RosterDatagram): void {
+    for (let link = 0; link < this.#routes.links; link += 1) this.#send(number, link, datagram);
   }
 
   /** The transport's backend reports a new view. Nodes that are not configured are ignored. */
@@ -284,6 +307,8 @@ class NetworkThread {
     const peers = this.#counters.report(nowMs()).peers.map((peer) => {
       const lastDrop = this.#olderPeers.problem(peer.name);
       if (lastDrop !== undefined) return { ...peer, lastDrop, isTooOld: true };
+      const copy = this.#copies.problem(peer.number, nowMs());
+      if (copy !== undefined) return { ...peer, lastDrop: copy, isCopied: true };
       return { ...peer, lastDrop: peer.lastDrop ?? this.#machine.brokenLinkOf(peer.number) };
     });
     return { peers, downLinks: this.#routes.downLinks() };
@@ -353,7 +378,11 @@ class NetworkThread {
         this.#send(effect.to, effect.link, effect.datagram);
         break;
       }
+      case "late":
+        post({ type: "late", addresses: this.#self.addresses.map(hostOf) });
+        break;
       case "view": {
+        this.#copies.setView(effect.view, atMs);
         const detectedAfterMs: Record<string, number> = {};
         for (const [id, receivedMs] of Object.entries(effect.lastHeardMs))
           detectedAfterMs[id] = Math.max(0, atMs - receivedMs);
@@ -380,6 +409,11 @@ class NetworkThread {
     await this.#routes.close();
     port.close();
   }
+}
+
+/** Removes the port, and the brackets of an IPv6 address. */
+function hostOf(address: string): string {
+  return address.replaceAll(/^\[|\]?:\d+$/g, "");
 }
 
 function addressesOf(nodes: readonly NetworkNode[]): string {

@@ -28,6 +28,8 @@ const peerSchema = closed({
   lastDrop: Type.Optional(Type.String()),
   /** The peer runs a release that cannot join. */
   isTooOld: Type.Optional(Type.Boolean()),
+  /** `lastDrop` is about a second machine that runs as this peer, or as the local node. */
+  isCopied: Type.Optional(Type.Boolean()),
 });
 
 /** A pending plugin call. */

@@ -32,5 +32,12 @@ export const removedSchema = message("removed", {
   era,
 });
 
+/**
+ * Tells incarnation `of` of the receiver that an earlier one is still heard (node/network/copies.ts). `isProven`: for
+ * so long that the two run on different machines.
+ */
+export const copySchema = message("copy", { incarnation, of: incarnation, isProven: Type.Boolean() });
+
+export type CopyNotice = Static<typeof copySchema>;
 export type Configured = Static<typeof configuredSchema>;
-export type RosterDatagram = Configured | Static<typeof removedSchema>;
+export type RosterDatagram = Configured | Static<typeof removedSchema> | CopyNotice;

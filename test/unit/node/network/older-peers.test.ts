@@ -85,3 +85,14 @@ test("another member ends the wait for good", () => {
   assert.deepEqual(posted, ["0 note", "0 1", "0 2", "0 1"]);
   assert.match(peers.problem("n2") ?? "", /Upgrade n2/);
 });
+
+test("a node that may be a copy waits for a view with another member, but not forever", () => {
+  const [alone, joined] = [start(), start()];
+  for (const { peers, runTo } of [alone, joined]) {
+    peers.wait(4_000);
+    runTo(1_000);
+  }
+  joined.view(1, 2);
+  alone.runTo(5_000);
+  assert.deepEqual([alone.posted, joined.posted], [["4000 1"], ["1000 1", "1000 2"]]);
+});
