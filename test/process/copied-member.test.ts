@@ -22,8 +22,13 @@ async function copyOfFirst(cluster: Cluster): Promise<Machine> {
   cluster.networks?.add(node.id);
   const copy = new Machine(node, cluster.networks);
   cluster.others.push(copy);
-  for (const [link, subnet] of LINKS.entries())
-    await cluster.sh(node, `ip address flush dev link${link}; ip address add ${subnet}1/24 dev link${link}`);
+  for (const [link, subnet] of LINKS.entries()) {
+    const device = `link${link}`;
+    await cluster.sh(node, `ip address flush dev ${device}; ip address add ${subnet}1/24 dev ${device}`);
+    // The copy knows its peer already, as it may know its router, so no ARP request draws the replies to it.
+    const hardware = await cluster.sh(cluster.node("n2"), `cat /sys/class/net/${device}/address`);
+    await cluster.sh(node, `ip neighbour add ${subnet}2 lladdr ${hardware.trim()} dev ${device}`);
+  }
   return copy;
 }
 
@@ -43,12 +48,11 @@ test("a copy is kept out and named, and joins once the original is off", {
   const startCopy = () => copy.start([process.execPath, PROGRAM, "node", copy.node.configPath]);
   startCopy();
   await cluster.event("the copy is found", since, { code: "node-copied" });
-  // The original has taken its addresses back. The copy gets its notice after its next ARP request.
-  if (copy.isRunning) await cluster.sh(copy.node, "ip neighbour flush all");
 
   assert.equal(await copy.ended(), 78);
   assert.match(copy.log(), /copy-refused/);
-  assert.match((await cluster.systole(copy.node, "status")).stderr, /copy of node n1/);
+  assert.doesNotMatch(copy.log(100), /"view"/, "it has never acted alone");
+  assert.match((await cluster.systole(copy.node, "status")).err, /copy of node n1/);
   const isNamed = ({ name, isCopied }: { name: string; isCopied?: boolean }) => name === "n1" && isCopied === true;
   assert.ok((await cluster.client(two).call("status", {})).transport.peers.some(isNamed));
   await cluster.until("the original knows of its copy", (reports) =>
@@ -63,7 +67,6 @@ test("a copy is kept out and named, and joins once the original is off", {
   cluster.signal(one, "SIGTERM");
   assert.equal(await cluster.ended(one), 0);
   for (const link of LINKS.keys()) cluster.networks?.cable(one.id, link, false);
-  await cluster.sh(copy.node, "ip neighbour flush all");
   startCopy();
   await cluster.runs(two, "app", (on) => on === "n1");
   assert.ok(cluster.machine(two).isRunning);

@@ -6,6 +6,9 @@
 // heard for a detection timeout, it is a copy: it is refused for good, and told to exit.
 //
 // Only a member keeps others out. It has agreed on a view with this process, so its datagrams are no replay.
+//
+// The notices reach whichever machine has announced the node's address last. So a node announces it at its start, and
+// again when its verdict is due. The original takes the address back after half a timeout (node-host.ts).
 
 import type { EventCode } from "../../kernel/event-codes.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
@@ -15,10 +18,7 @@ import type { CopyNotice } from "../../protocol/peer/roster-announcement.ts";
 import type { Decrypted } from "./encryption.ts";
 import type { FromNetwork } from "./worker-protocol.ts";
 
-/**
- * How long a notice or a copy's datagram counts. A copy shares its address with the original, so it gets notices only
- * while the peers' ARP or neighbour caches point to it. Its own requests cause that at least once a minute.
- */
+/** How long a notice or a copy's datagram counts: as long as any dropped datagram is shown (peer-counters.ts). */
 export const COPY_MEMORY_MS = 120_000;
 
 export interface CopiesDeps {
@@ -43,6 +43,7 @@ export class Copies {
   readonly #problems = new Map<NodeId, { readonly text: string; readonly untilMs: number }>();
   /** Whether another node has been in a view with this one. */
   #hasJoined = false;
+  #announceMs: number | undefined = Number.NEGATIVE_INFINITY;
 
   constructor(deps: CopiesDeps) {
     this.#deps = deps;
@@ -92,7 +93,7 @@ export class Copies {
 
   /** A notice may be about this incarnation, or about a copy of this machine. */
   receive(from: NodeId, { of, isProven }: CopyNotice, nowMs: number): void {
-    const { name, incarnation, nameOf, onSuspected } = this.#deps;
+    const { name, incarnation, detectionTimeoutMs, nameOf, onSuspected } = this.#deps;
 
     if (of > incarnation && isProven) this.#report(from, "node-copied", formatCopyOf(name), nowMs);
     else if (of === incarnation && isProven) {
@@ -101,8 +102,16 @@ export class Copies {
     } else if (of === incarnation && !this.#hasJoined) {
       const text = `${nameOf(from)} has just heard an earlier process of node ${name}, so this node waits until that is silent. If it runs on another machine, this machine is a copy.`;
       this.#report(from, "copy-suspected", text, nowMs);
+      this.#announceMs ??= nowMs + 2 * detectionTimeoutMs;
       onSuspected();
     }
+  }
+
+  /** Call before sending a datagram. True if this node must announce its addresses first, to get the reply. */
+  takeAnnouncement(nowMs: number): boolean {
+    if (this.#hasJoined || this.#announceMs === undefined || nowMs < this.#announceMs) return false;
+    this.#announceMs = undefined;
+    return true;
   }
 
   /** For the status of a peer. */

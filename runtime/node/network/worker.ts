@@ -18,6 +18,7 @@ import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { openFileHelper } from "../../os/files/helper-process.ts";
+import { announceAddresses } from "../../os/neighbours.ts";
 import { nameThread, yieldCpu } from "../../os/scheduling-priority.ts";
 import { realTimers } from "../../os/timers.ts";
 import { openTransport } from "../../plugin-host/transports.ts";
@@ -374,6 +375,7 @@ class NetworkThread {
       case "send": {
         const name = this.#names.get(effect.to);
         if (name === undefined) break;
+        if (this.#copies.takeAnnouncement(atMs)) announceAddresses(this.#self.addresses.map(hostOf));
         this.#counters.sent(name);
         this.#send(effect.to, effect.link, effect.datagram);
         break;

@@ -114,3 +114,12 @@ test("joining ends the suspicion, also if a notice arrives late", () => {
   copies.receive(2, notice, 1);
   assert.equal(copies.problem(2, 2), undefined);
 });
+
+test("a node announces its addresses at its start, and once more when its verdict is due", () => {
+  const { copies } = start();
+  const announces = (...times: number[]) => times.filter((atMs) => copies.takeAnnouncement(atMs));
+  assert.deepEqual(announces(0, 50), [0]);
+
+  for (const atMs of [100, 300]) copies.receive(2, { type: "copy", incarnation: 10, of: 5, isProven: false }, atMs);
+  assert.deepEqual(announces(2_000, 2_100, 9_000), [2_100]);
+});
