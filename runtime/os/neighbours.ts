@@ -3,6 +3,7 @@
 
 import { isIP, isIPv4, SocketAddress } from "node:net";
 import { constants, networkInterfaces } from "node:os";
+import { tryOrUndefined } from "./best-effort.ts";
 import { sendFrame } from "./native.ts";
 
 const ETHER_TYPE = { arp: 0x0806, ipv4: 0x0800, ipv6: 0x86dd } as const;
@@ -80,6 +81,8 @@ export function announceAddress(given: string): string | undefined {
   return undefined;
 }
 
+/** Never throws, although listing the interfaces can fail, as when the process has no free file descriptor. */
 export function announceAddresses(addresses: readonly string[]): { readonly isSent: boolean } {
-  return { isSent: addresses.map(announceAddress).every((problem) => problem === undefined) };
+  const problems = tryOrUndefined(() => addresses.map(announceAddress));
+  return { isSent: problems?.every((problem) => problem === undefined) === true };
 }
