@@ -80,4 +80,6 @@ export const FEATURES = {
   dataBindings: 9,
   /** A coordinator counts the fences that a resource causes, and ends their loop. */
   fenceLoops: 9,
+  /** `wasUnmanaged` in the order to clear a history. */
+  resumedProbes: 9,
 } as const;
