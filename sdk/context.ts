@@ -129,6 +129,8 @@ export interface Daemon {
   ): Promise<readonly DaemonCopy[]>;
   /** @deprecated Use the function `stopCopy`, which also handles a fake that lacks this member. */
   stopCopy?(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
+  /** Use the function `adoptCopy`, which also checks that a maintenance has come before. */
+  adoptCopy?(identity: ProcessIdentity): Promise<boolean>;
 }
 
 /** Options of `ctx.fetch`. */

@@ -108,7 +108,7 @@ export {
   type ProcessContext,
   terminateProcess,
 } from "./processes/control.ts";
-export { findCopies, isStoppableCopy, stopCopy } from "./processes/copies.ts";
+export { adoptCopy, findCopies, isStoppableCopy, stopCopy } from "./processes/copies.ts";
 export type { CopyCriteria, CopyOptions, DaemonCopy, ListenAddress, LiveProcess } from "./processes/types.ts";
 export { quotedOutput } from "./quoted-output.ts";
 export {

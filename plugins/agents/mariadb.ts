@@ -1,7 +1,7 @@
 // Resource agent for one MariaDB server on one data directory. The server runs as `ctx.daemon`, so the node notices its
 // exit at once.
 
-import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
+import { adoptCopy, defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
 import { serverHealth } from "./mariadb/health.ts";
 import { type Ctx, parameters, permissions } from "./mariadb/manifest.ts";
 import { paths } from "./mariadb/paths.ts";
@@ -71,7 +71,14 @@ export default defineResourceAgent({
     if (identity !== undefined) return await serverHealth(ctx);
 
     const stray = await strayServer(ctx);
-    return stray === undefined ? "stopped" : { failed: describeStray(stray) };
+    if (stray === undefined) return "stopped";
+    // A server that lacks the agent's options for durability has to be restarted.
+    const isDurable = () => readSettings(ctx).then((settings) => durabilityArguments(settings).length === 0, () => false);
+    if (!(await isDurable()) || !(await adoptCopy(ctx, stray.identity))) return { failed: describeStray(stray) };
+
+    // It has read the configuration anew.
+    await ctx.state.remove(LAYOUT);
+    return await serverHealth(ctx);
   },
 
   async start(ctx) {

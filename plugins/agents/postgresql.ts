@@ -15,6 +15,7 @@ import {
   type ResourceReport,
   type ResourceState,
 } from "systole/sdk";
+import { adoptStrayServer } from "./postgresql/adoption.ts";
 import { monitorCandidate } from "./postgresql/candidate.ts";
 import { connect } from "./postgresql/connection.ts";
 import { advanceTransfer, reinit, reportTransfer } from "./postgresql/copy.ts";
@@ -175,6 +176,7 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
 
   if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx))) {
     await examineStrayServer(ctx, true);
+    if (job === undefined && (await adoptStrayServer(ctx))) return await monitorServer(ctx, isRecurring);
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
   }
   if (isIdle) await (job === undefined ? noteNoServer(ctx) : noteNoPrimary(ctx));

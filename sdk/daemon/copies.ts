@@ -1,18 +1,19 @@
 // Handles copies of a daemon: processes that the cluster did not start, and that have the daemon's command, files or
-// address. A proven copy fails the monitor and is stopped. A possible copy, or any process that occupies a declared
-// address, only prevents a start. docs/reference/daemon-copies.md has the rules.
+// address. A proven copy is adopted after a maintenance. Otherwise it fails the monitor and is stopped. A possible
+// copy, or any process that occupies a declared address, only prevents a start. docs/reference/daemon-copies.md has the
+// rules.
 
 import type { DaemonStop } from "../context.ts";
 import { AgentError, isAgentError } from "../errors.ts";
 import type { PreflightResult } from "../preflight-result.ts";
-import { findCopies, isStoppableCopy, stopCopy } from "../processes/copies.ts";
+import { adoptCopy, findCopies, isStoppableCopy, stopCopy } from "../processes/copies.ts";
 import type { CopyCriteria, DaemonCopy } from "../processes/types.ts";
 import { addressesOf, commandOf, fill, formatAddress, unitTemplate } from "./declarations.ts";
 import { checkTimeMs, problemOf } from "./findings.ts";
 import type { AnyDaemonSpec, DaemonCommand, DaemonContext } from "./spec.ts";
 
 /** How long to wait for a stopped copy to return. Supervisors restart a service after 0.1 to 1 s by default. */
-const RESPAWN_MS = 1_500;
+export const RESPAWN_MS = 1_500;
 /** Stopping takes several rounds, because a copy may fork meanwhile. A copy that outlasts them all has a supervisor. */
 const MAX_STOP_ROUNDS = 3;
 /** What to do about a proven copy. */
@@ -85,9 +86,13 @@ export async function describeProvenCopy(spec: AnyDaemonSpec, ctx: DaemonContext
 }
 
 /** The state of a resource whose own daemon does not run. Only a proven copy counts. */
-export async function stateOfCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<"stopped" | { failed: string }> {
-  const failed = await describeProvenCopy(spec, ctx);
-  return failed === undefined ? "stopped" : { failed };
+export async function stateOfCopies(
+  spec: AnyDaemonSpec,
+  ctx: DaemonContext,
+): Promise<"stopped" | "adopted" | { failed: string }> {
+  const copy = (await search(spec, ctx)).find(isStoppableCopy);
+  if (copy === undefined) return "stopped";
+  return copy.identity !== undefined && (await adoptCopy(ctx, copy.identity)) ? "adopted" : { failed: describe(copy) };
 }
 
 /**

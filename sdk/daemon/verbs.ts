@@ -29,7 +29,10 @@ async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: bo
   // The daemon has exited right after its start. Without `final`, the node would keep polling until the start times
   // out.
   if (followsStart && ended !== undefined) return { failed: ended, final: true };
-  if (identity === undefined) return await stateOfCopies(spec, ctx);
+  if (identity === undefined) {
+    const state = await stateOfCopies(spec, ctx);
+    return state === "adopted" ? await monitor(spec, ctx, followsStart) : state;
+  }
 
   const timeoutMs = checkTimeMs(ctx.remainingMs());
   if (isFrozen && spec.health === undefined) {

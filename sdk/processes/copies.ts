@@ -1,6 +1,6 @@
-// Finds and stops copies of a daemon that the instance has not started.
+// Finds, adopts and stops copies of a daemon that the instance has not started.
 
-import type { Daemon, DaemonStop } from "../context.ts";
+import type { Daemon, DaemonStop, Placement } from "../context.ts";
 import { unsupported } from "./control.ts";
 import type { CopyOptions, DaemonCopy, ListenAddress, ProcessIdentity } from "./types.ts";
 
@@ -25,6 +25,19 @@ export async function findCopies(
  */
 export function isStoppableCopy({ startedBy, match }: DaemonCopy): boolean {
   return startedBy === "other" && (match === "command" || match === "program");
+}
+
+/**
+ * For a monitor that finds no daemon of its own: makes a process that was started by hand in maintenance the instance's
+ * daemon, without a restart. The call must have found it, as a stoppable copy or with `inspectProcess`. Resolves with
+ * false if no maintenance has come before, another copy runs beside it, or the node could not stop it.
+ */
+export async function adoptCopy(
+  { daemon, placement }: { readonly daemon: Daemon; readonly placement?: Placement | undefined },
+  identity: ProcessIdentity,
+): Promise<boolean> {
+  const isHandedBack = placement?.wasUnmanaged === true && !placement.isExcluded;
+  return isHandedBack && (await daemon.adoptCopy?.(identity)) === true;
 }
 
 /** Terminates a stoppable copy that this call has found, and then its descendants. Resolves when all are gone. */

@@ -48,7 +48,7 @@ export function asProcess({ identity, program, args }: NonNullable<FakeDaemon["r
   return { identity, environment: {}, command: [program, ...args], addresses: "all" };
 }
 
-function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemon, "findCopies" | "stopCopy">> {
+function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemon, "findCopies" | "adoptCopy" | "stopCopy">> {
   const found: DaemonCopy[] = [];
   return {
     async findCopies(program, args, wanted, { configuredBy, paths = [] } = {}) {
@@ -68,6 +68,15 @@ function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemo
 
       found.push(...copies);
       return copies;
+    },
+    async adoptCopy(identity) {
+      await guard();
+      const index = processes.findIndex((process) => isSame(process.identity, identity));
+      if (index < 0 || daemon.running !== undefined || daemon.leftBehind.length > 0) return false;
+
+      const [program = "", ...args] = processes.splice(index, 1)[0]?.command ?? [];
+      Object.assign(daemon, { running: { program, args, identity }, ended: undefined });
+      return true;
     },
     async stopCopy(identity, { signal = "SIGTERM" } = {}) {
       await guard();

@@ -166,6 +166,7 @@ export const permissions = {
     "sleep infinity",
   ],
   user: ["{user}"],
+  unix: ["/**/.s.PGSQL.*"],
   read: [
     "{dataDirectory}/PG_VERSION",
     "{dataDirectory}/postgresql.auto.conf",

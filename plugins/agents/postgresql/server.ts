@@ -12,14 +12,15 @@ import { userFiles } from "./user-files.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
 /**
- * The options of each standby. They clear any recovery target, which would end a promotion early and discard the
- * commits after it. Unlike settings in a file, options do not stay with the data.
+ * The settings of each standby. They clear any recovery target, which would end a promotion early and discard the
+ * commits after it. They are passed as options, which do not stay with the data.
  */
-const STANDBY_OPTIONS = [
-  ...TARGETS.map((name) => `--${name}=`),
-  "--recovery_target_timeline=latest",
-  "--hot_standby=on",
-];
+export const STANDBY_SETTINGS = {
+  ...Object.fromEntries(TARGETS.map((name) => [name, ""])),
+  recovery_target_timeline: "latest",
+  hot_standby: "on",
+};
+const STANDBY_OPTIONS = Object.entries(STANDBY_SETTINGS).map(([name, value]) => `--${name}=${value}`);
 /** State key: the modification time of the control file before the last start. */
 const CONTROL_TIME = "control-time";
 /** State key: the `Installation` of the last start. */
@@ -78,15 +79,26 @@ export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server" | "c
   };
 }
 
+/** Stores the values that a running server keeps, whatever is installed or configured later. */
+export async function recordInstallation({ params, state }: Ctx): Promise<void> {
+  const { binaries, configuration, port, socket } = params;
+  await state.set(LAUNCHED_WITH, JSON.stringify({ binaries, configuration, port, socket }));
+}
+
+export function serverArguments(ctx: Ctx): string[] {
+  const { dataDirectory, port } = ctx.params;
+  return ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
+}
+
 async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
-  const { binaries, configuration, dataDirectory, port, socket, user } = ctx.params;
-  await ctx.state.set(LAUNCHED_WITH, JSON.stringify({ binaries, configuration, port, socket }));
+  const { binaries, user } = ctx.params;
+  await recordInstallation(ctx);
   await ctx.state.set(CONTROL_TIME, await controlTime(ctx));
   await forgetPrimaryStart(ctx);
   await recordRestart(ctx);
 
-  const args = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
-  await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user, env: await staleLockEnvironment(ctx) });
+  const args = [...serverArguments(ctx), ...options];
+  await ctx.daemon.start(`${binaries}/postgres`, args, { user, env: await staleLockEnvironment(ctx) });
 }
 
 /** Does not wait for readiness. `options`: additional arguments, which must include `raisedLimits`. */

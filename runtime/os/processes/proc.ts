@@ -121,6 +121,6 @@ export function procLink(path: string): string | undefined {
 }
 
 /** False if the process, or for a negative pid its group, is gone or belongs to another user. */
-export function trySignal(pid: number, signal: string): boolean {
+export function trySignal(pid: number, signal: string | 0): boolean {
   return succeeds(() => process.kill(pid, signal));
 }

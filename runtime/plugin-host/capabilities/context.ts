@@ -49,6 +49,7 @@ import { abortGuard, grantedIo, type HostIo } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { withResolvedNames } from "./network/address-cache.ts";
 import { hostCrypto } from "./network/ciphers.ts";
+import { supervisorOf } from "./daemon-adoption.ts";
 import { fetchBuffered } from "./network/fetch.ts";
 import { grantedUdp } from "./network/udp.ts";
 import { checkProgramOptions } from "./programs.ts";
@@ -56,12 +57,20 @@ import { grantedRecord } from "./record.ts";
 import { stopSignal } from "./signals.ts";
 import { HOST_KEYS, type InstanceState } from "./state.ts";
 
+export interface GrantedDaemon extends Required<Daemon> {
+  /** What `adoptCopy` would resolve with. */
+  canAdopt(identity: ProcessIdentity): Promise<boolean>;
+}
+
+/** The processes that one call has found and may signal, by `keyOf`. */
+type Found = Map<string, ProcessIdentity>;
+
 /** The host's side of `ctx`. The manifest decides which capabilities exist. */
 export interface HostContext extends BaseContext<Readonly<Record<string, unknown>>> {
   readonly secrets: readonly string[];
   readonly isStrict?: boolean | undefined;
   readonly run?: Run;
-  readonly daemon?: Required<Daemon>;
+  readonly daemon?: GrantedDaemon;
   readonly fetch?: Fetch;
   readonly udp?: Required<Udp>;
   readonly attributes?: Attributes;
@@ -156,12 +165,13 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   };
 
   if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, signal));
-  if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
+  const found: Found = new Map();
+  if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard, found);
   if (permissions.net !== undefined) {
     context.fetch = guard(grantedFetch(parts, signal));
     context.udp = grantedUdp(grants, signal, parts.log.warn);
   }
-  if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
+  if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard, found);
   if (permissions.attributes !== undefined)
     context.attributes = grantedAttributes({ node, view, grants, limits, setAttribute: parts.onAttribute }, guard);
   if (permissions.cluster === true) context.cluster = grantedCluster(view, resource, limits, guard);
@@ -247,13 +257,21 @@ function checkScore(score: number | undefined): number | null {
   return score;
 }
 
-function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallParts, guard: Guard): Required<Daemon> {
+/** `inspected`: what the call has found through `ctx.processes`. */
+function grantedDaemon(parts: ContextParts, call: CallParts, guard: Guard, inspected: Found): GrantedDaemon {
+  const { signal, endsMs, placement } = call;
   const { grants, limits, log } = parts;
   const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
   const daemon = parts.daemons.of(parts.resource, signal, redacting(parts.secrets), parts.forResource);
   const stopCall = () => deadlineMs && { endsMs: deadlineMs(), log };
   // The copies that this call has found and may stop.
-  const stoppable = new Set<string>();
+  const stoppable: Found = new Map();
+  const supervisorIfAdoptable = async (identity: ProcessIdentity) => {
+    if (!stoppable.has(keyOf(identity)) && !inspected.has(keyOf(identity)))
+      throw new AgentError("generic", `Process ${identity.pid} is not a stoppable copy that this call has found.`);
+    const hasDaemon = (await daemon.processes()).length > 0;
+    return hasDaemon ? undefined : await supervisorOf(identity, [...stoppable.values()], signal);
+  };
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
     grants.check({ kind: "daemon", program, args });
     for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
@@ -284,8 +302,17 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallP
       const paths = (options.paths ?? []).filter((path) => succeeds(() => grants.check({ kind: "read", path })));
       const search = { ...options, paths, program, args, addresses, needsData: placement?.isExcluded === true };
       const copies = await limits.during("processes", () => findCopies(search, daemon, signal));
-      for (const { identity } of copies.filter(isStoppableCopy)) if (identity) stoppable.add(keyOf(identity));
+      for (const { identity } of copies.filter(isStoppableCopy)) if (identity) stoppable.set(keyOf(identity), identity);
       return copies;
+    }),
+    canAdopt: guard(async (identity) => (await supervisorIfAdoptable(identity)) !== undefined),
+    adoptCopy: guard(async (identity) => {
+      const supervisor = await supervisorIfAdoptable(identity);
+      if (supervisor === undefined) return false;
+
+      await daemon.takeOver(identity, supervisor);
+      log.info(`Adopted process ${identity.pid}. Its output does not appear here until it is restarted.`);
+      return true;
     }),
     stopCopy: guard(async (identity, options = {}) => {
       if (!stoppable.has(keyOf(identity)))
@@ -309,13 +336,12 @@ function keyOf({ pid, startTicks, bootId: boot }: ProcessIdentity): string {
 }
 
 /** `ctx.processes`. Only processes that this call has found by a granted marker or pid can be signalled. */
-function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Required<Processes> {
+function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard, known: Found): Required<Processes> {
   keepMemoryReader();
 
-  const foundKeys = new Set<string>();
   const send = async (identities: readonly ProcessIdentity[], signal: NodeJS.Signals): Promise<void> => {
     for (const identity of identities) {
-      if (!foundKeys.has(keyOf(identity)))
+      if (!known.has(keyOf(identity)))
         throw new AgentError(
           "generic",
           `Process ${identity.pid} was not found by a granted marker or pid in this call, so it is not killed.`,
@@ -336,14 +362,14 @@ function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard):
     find: guard(async (query) => {
       if ("marker" in query) grants.check({ kind: "processes", marker: query.marker });
       const found = await limits.during("processes", () => findProcesses(query));
-      if ("marker" in query) for (const identity of found) foundKeys.add(keyOf(identity));
+      if ("marker" in query) for (const identity of found) known.set(keyOf(identity), identity);
       return found;
     }),
     inspect: guard(async (pid) => {
       grants.check(pidRequest(pid));
       const { liveProcess } = await import("../../os/processes/inspect.ts");
       const found = await limits.during("processes", () => liveProcess(pid));
-      if (found !== undefined) foundKeys.add(keyOf(found.identity));
+      if (found !== undefined) known.set(keyOf(found.identity), found.identity);
       return found;
     }),
     signal: guard((identity, signal) => send([identity], signal)),

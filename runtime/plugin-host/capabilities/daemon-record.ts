@@ -8,6 +8,15 @@ import type { InstanceState } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
 
+/** What may restart a daemon that the node has adopted. */
+const supervisorSchema = Type.Object({
+  /** The systemd unit whose main process it is. */
+  unit: Type.Optional(Type.String()),
+  /** Its parent is not the init process. */
+  hasParent: Type.Boolean(),
+});
+export type Supervisor = Static<typeof supervisorSchema>;
+
 const recordMembers = {
   /** A random name that the daemon's descendants inherit, by which they can be found (os/processes/README.md). */
   token: Type.String(),
@@ -22,6 +31,8 @@ const recordMembers = {
   mark: Type.Optional(Type.Integer()),
   /** A stop has already signalled the daemon. */
   isStopping: Type.Optional(Type.Boolean()),
+  /** Only for a daemon that the node has not started. */
+  supervisor: Type.Optional(supervisorSchema),
   program: Type.String(),
   logFile: Type.String(),
   /** Device and inode of the log file. */

@@ -20,7 +20,7 @@ import { resultWithin } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
 import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
-import { liveFacts } from "../../os/processes/proc.ts";
+import { liveFacts, procText } from "../../os/processes/proc.ts";
 import { registerService } from "../../os/processes/service-search.ts";
 import { TOKEN_NAME } from "../../os/processes/tokens.ts";
 import type { Child } from "../../os/programs/child.ts";
@@ -30,9 +30,10 @@ import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { AgentLog } from "./agent-log.ts";
+import { stopAdopted } from "./daemon-adoption.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
-import { type DaemonRecord, type Intention, readRecord, removeRecord, writeRecord } from "./daemon-record.ts";
+import { type DaemonRecord, type Intention, readRecord, removeRecord, type Supervisor, writeRecord } from "./daemon-record.ts";
 import { signalLeader, stopDaemon } from "./daemon-stop.ts";
 import type { StopCall } from "./grace-period.ts";
 import { OutputAppender } from "./output-appender.ts";
@@ -58,8 +59,10 @@ interface StartCall {
   readonly forResource: string | undefined;
 }
 
-export interface HostDaemon extends Daemon {
+export interface HostDaemon extends Omit<Daemon, "adoptCopy"> {
   stop(options?: DaemonStop, call?: StopCall): Promise<void>;
+  /** Records a running process as the daemon, in place of one that has ended. */
+  takeOver(identity: ProcessIdentity, supervisor: Supervisor): Promise<void>;
   /** The daemon and all that it has started. */
   processes(): Promise<readonly ProcessIdentity[]>;
 }
@@ -168,9 +171,7 @@ async function knownDaemon(instance: string, deps: DaemonDeps): Promise<DaemonRe
   return found;
 }
 
-/**
- * Marks the processes of a daemon that has neither a group nor a mark, because a node of feature level 1 started it.
- */
+/** Marks the processes of a daemon that has neither a group nor a mark, such as one that the node has not started. */
 async function withMark(known: DaemonRecord, instance: string, deps: DaemonDeps): Promise<DaemonRecord> {
   const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
@@ -179,6 +180,17 @@ async function withMark(known: DaemonRecord, instance: string, deps: DaemonDeps)
   const marked = { ...known, mark };
   writeRecord(deps.states.of(instance), marked);
   return marked;
+}
+
+async function takeOver(identity: ProcessIdentity, supervisor: Supervisor, instance: string, deps: DaemonDeps) {
+  const state = deps.states.of(instance);
+  const program = procText(`${identity.pid}/comm`)?.trim() ?? "The daemon";
+  const logFile = managedOutput(deps.outputFolder, instance);
+  const record = { identity, token: randomUUID(), supervisor, program, logFile };
+
+  freeTracking(readRecord(state));
+  writeRecord(state, record);
+  await withMark(record, instance, deps);
 }
 
 function logFileOf(known: DaemonRecord | Intention, instance: string, { outputFolder }: DaemonDeps): LogFile {
@@ -201,6 +213,8 @@ function isStarted(instance: string, { states }: DaemonDeps): boolean {
 }
 
 async function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps): Promise<string> {
+  // The output of an adopted daemon goes elsewhere.
+  if (record.supervisor !== undefined) return "";
   if (!(await resultWithin(QUOTE_TIMEOUT_MS, isOwnOutput(instance, deps)))) return "";
   return await lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
 }
@@ -439,8 +453,10 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     await appender.flush(instance);
     const record = await knownDaemon(instance, deps);
     if (record === undefined) return;
-    if (record.identity.bootId === bootId())
-      await stopDaemon(record.identity, processesOf(record, instance, deps), options, signal, call);
+    const { identity, supervisor } = record;
+    const stopProcesses = () => stopDaemon(identity, processesOf(record, instance, deps), options, signal, call);
+    if (identity.bootId === bootId())
+      await (supervisor === undefined ? stopProcesses() : stopAdopted(supervisor, stopProcesses, signal));
     removeRecord(states.of(instance));
     freeTracking(record);
     exits.delete(instance);
@@ -455,6 +471,10 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       return {
         start: (program, args = [], options = {}) =>
           start(program, args, options, { instance, signal, redact, forResource }),
+        async takeOver(identity, supervisor) {
+          await takeOver(identity, supervisor, instance, deps);
+          redactors.set(instance, redact);
+        },
         processes: () => listProcesses(instance, deps),
         adopt: () => adopt(instance, deps, exits, redact),
         async signal(name) {

@@ -3,8 +3,8 @@
 // they change nothing.
 
 import { AgentError } from "../../../sdk/errors.ts";
-import type { FileWriter } from "../../../sdk/mod.ts";
-import type { HostContext } from "./context.ts";
+import { type FileWriter, isStoppableCopy, type ProcessIdentity } from "../../../sdk/mod.ts";
+import type { GrantedDaemon, HostContext } from "./context.ts";
 
 function refused(capability: string): () => Promise<never> {
   return () =>
@@ -47,7 +47,7 @@ export function readOnlyContext(context: HostContext): HostContext {
     ...context,
     state: { ...state, set: refused("ctx.state.set"), remove: refused("ctx.state.remove") },
     io: () => ({ ...context.io(), fs: { ...context.io().fs, ...writers } }),
-    ...(daemon && { daemon: { ...daemon, start: control, signal: control, stop: control, stopCopy: control } }),
+    ...(daemon && { daemon: { ...daemon, start: control, signal: control, stop: control, stopCopy: control, adoptCopy: control } }),
     ...(attributes && { attributes: { ...attributes, set, remove: set } }),
     ...(record && { record: { ...record, replace: refused("ctx.record.replace") } }),
     ...(processes && { processes: { ...processes, kill, signal: kill } }),
@@ -56,17 +56,38 @@ export function readOnlyContext(context: HostContext): HostContext {
   };
 }
 
+/** A read-only daemon whose adoption of a copy lasts only for the call. */
+function withPassingAdoption(daemon: GrantedDaemon): GrantedDaemon {
+  let adopted: ProcessIdentity | undefined;
+  return {
+    ...daemon,
+    async adoptCopy(identity) {
+      if (await daemon.canAdopt(identity)) adopted = identity;
+      return adopted === identity;
+    },
+    adopt: async () => (adopted === undefined ? await daemon.adopt() : { identity: adopted, leftBehind: [] }),
+    async findCopies(...search) {
+      const copies = await daemon.findCopies(...search);
+      return copies.map((copy) => (adopted && isStoppableCopy(copy) ? { ...copy, startedBy: "instance" } : copy));
+    },
+  };
+}
+
 /**
- * A read-only context for a function that notes what it sees, as a monitor may. What it writes to `ctx.state` lasts
- * only for the call, and its attributes, scores and rechecks are dropped. Every other change is refused.
+ * A read-only context for a function that notes what it sees, as a monitor may. What it writes to `ctx.state`, and a
+ * copy that it adopts, last only for the call. Its attributes, scores and rechecks are dropped. Every other change is
+ * refused.
  */
 export function tracelessContext(context: HostContext): HostContext {
   const { state, attributes, schedule, promotionScore } = context;
   const written = new Map<string, string | undefined>();
   const drop = async (): Promise<void> => undefined;
 
+  const readOnly = readOnlyContext(context);
+
   return {
-    ...readOnlyContext(context),
+    ...readOnly,
+    ...(readOnly.daemon && { daemon: withPassingAdoption(readOnly.daemon) }),
     state: {
       get: async (key) => (written.has(key) ? written.get(key) : await state.get(key)),
       set: async (key, value) => void written.set(key, String(value)),

@@ -154,6 +154,9 @@ const METHODS: readonly HostMethod[] = [
   method("daemon.stopCopy", Form({ identity, options: Optional(daemonStop) }), (context, { identity: copy, options }) =>
     granted(context, "daemon").stopCopy(copy, options),
   ),
+  method("daemon.adoptCopy", Form({ identity }), (context, { identity: copy }) =>
+    granted(context, "daemon").adoptCopy(copy),
+  ),
   method("fetch", Form({ url: Text(), options: Optional(fetchOptions) }), (context, { url, options }) =>
     granted(context, "fetch", url)(url, options),
   ),

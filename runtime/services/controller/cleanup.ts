@@ -4,6 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { implicitResource, recordedIds } from "../../model/cib/implicit-resources.ts";
 import { baseId, isResource } from "../../model/cib/resources.ts";
@@ -60,14 +61,15 @@ export function cleanUp(request: Cleanup, context: ControllerContext, respond: R
   if (edits.length > 0) context.replan("failures and history were cleaned up");
 }
 
-/** Has the resources probed again on an online node. Unlike a cleanup, it keeps their fail counts. */
+/** Has the resources probed again on an online node, after a maintenance. Unlike a cleanup, it keeps fail counts. */
 export function reprobeEdits(node: ExecutorNode, resources: readonly string[], context: ControllerContext): CibEdit[] {
   const [cib, id] = [context.writer.working, `${node.id}`];
   const histories = resources
     .flatMap((resource) => historyOf(cib, id, resource) ?? [])
     .filter((history) => !isLocked(history));
 
-  for (const history of histories) context.send(node.id, { type: "history-clear", resource: idOf(history) });
+  const cause = context.featureLevel >= FEATURES.resumedProbes && ({ wasUnmanaged: true } as const);
+  for (const history of histories) context.send(node.id, { type: "history-clear", resource: idOf(history), ...cause });
   return [
     ...histories.filter(isActive).map((history) => reportEdit(id, history)),
     ...histories.flatMap((history) => forgetResourceEdits(cib, id, idOf(history))),

@@ -47,8 +47,11 @@ export type ExecutorInput =
   | Tick
   | { readonly type: "operation"; readonly operation: Operation }
   | { readonly type: "operation-cancel"; readonly resource: string; readonly operationKey: string }
-  /** A cleanup. With `release`, an operator also declares that the resource does not run here. */
-  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
+  /**
+   * A cleanup. With `release`, an operator also declares that the resource does not run here. `wasUnmanaged`: a
+   * maintenance has ended, perhaps that of another node.
+   */
+  | { readonly type: "history-clear"; readonly resource: string; readonly release?: true; readonly wasUnmanaged?: true }
   /** The coordinator acknowledges that the result with this id is committed. */
   | { readonly type: "operation-noted"; readonly callId: number }
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }

@@ -112,6 +112,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#abortMigration(input.resource, input.operationKey, nowMs);
         break;
       case "history-clear":
+        if (input.wasUnmanaged) this.#stateOf(input.resource).wasUnmanaged = true;
         this.#clear(input.resource, nowMs);
         if (input.release) this.#release(input.resource, nowMs);
         break;

@@ -151,9 +151,10 @@ export class Requests {
         // As a probe, in which an agent repairs nothing.
         intervalMs: 0,
       };
+      // A monitor is requested only to foresee the probe at the end of a maintenance.
       const placement = request.verb === "monitor" ? this.#deps.placementOf(resource.id) : undefined;
       state.wasUnmanaged ||= placement?.isUnmanaged === true;
-      this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement) });
+      this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement, true) });
     }
   }
 

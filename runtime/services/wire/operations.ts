@@ -55,6 +55,9 @@ export const orderSchemas = [
   message("operation-cancel", { transitionKey: cibName, resource: cibName, operationKey: cibName }),
   /** Acknowledges a committed result, which need not be resent. */
   message("operation-noted", { callId: count }),
-  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record. */
-  message("history-clear", { resource: cibName, release: onlyTrue }),
+  /**
+   * Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record.
+   * `wasUnmanaged`: a maintenance has ended.
+   */
+  message("history-clear", { resource: cibName, release: onlyTrue, wasUnmanaged: onlyTrue }),
 ] as const;

@@ -119,6 +119,7 @@ export function guestContext(
       stop: callHost("daemon.stop"),
       findCopies: callHost("daemon.findCopies"),
       stopCopy: callHost("daemon.stopCopy"),
+      adoptCopy: callHost("daemon.adoptCopy"),
     },
     fetch: callHost("fetch"),
     udp: udpOf(callHost, link, call),
