@@ -280,13 +280,13 @@ export interface ResourceAgentSpec<
    */
   restartCheck?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /**
-   * Looks for a copy of the service on a node where the resource is stopped, and is called there periodically. Resolves
-   * with one sentence on what it has found if the service provably runs here, healthy or not, and otherwise with
-   * undefined. It must not disturb that copy. If the agent has no `strayCheck`, the node calls `monitor` instead, and
-   * counts only `running` and `promoted` as a copy. During either call, writes to `ctx.state` and to attributes are
-   * dropped, and other changes are refused.
+   * Looks for a copy of the service. Called periodically where the resource is stopped, and in maintenance on every
+   * node. Resolves with one sentence on what it has found if the service provably runs here, healthy or not, and
+   * otherwise with undefined. An agent with `promotion` can add the role. It must not disturb that copy. If the agent
+   * has no `strayCheck`, the node calls `monitor` instead, and counts only `running` and `promoted` as a copy. During
+   * either call, writes to `ctx.state` and to attributes are dropped, and other changes are refused.
    */
-  strayCheck?(ctx: Context<Static<Schema>, P>): Promise<string | undefined>;
+  strayCheck?(ctx: Context<Static<Schema>, P>): Promise<string | { reason: string; isPromoted: boolean } | undefined>;
   /**
    * Lists the service's configuration files and data paths, as it resolves them on this node. Called periodically,
    * whether or not the service and its dependencies run. Changes nothing, and a failure does not fail the resource.

@@ -36,6 +36,7 @@ import type {
   StatusEvent,
   TransitionStatus,
 } from "./status/schema.ts";
+import { withSightings } from "./status/sightings.ts";
 import { withUnprobed } from "./status/unprobed.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
@@ -119,7 +120,8 @@ export function* statusSteps(
     unfenceable,
     epochMs: extras.epochMs ?? 0,
   });
-  const shown = withWriteProblems(withReports(withUncleanMarks(histories, statuses), nodes), cib);
+  const recorded = withWriteProblems(withReports(withUncleanMarks(histories, statuses), nodes), cib);
+  const shown = withSightings(recorded, nodes, configured);
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );

@@ -16,7 +16,7 @@ import type { Timers } from "../kernel/driver.ts";
 import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PluginDescription } from "../model/plugins/schema.ts";
-import type { StrayFinding, StrayScope } from "../model/records/preflight/strays.ts";
+import type { StrayFinding, StrayQuestion } from "../model/records/preflight/strays.ts";
 import type { PreflightFinding } from "../model/records/preflight/suppliers.ts";
 import type { FilesRequest, Survey } from "../model/records/preflight/survey.ts";
 import type { SurveyCall } from "../model/records/preflight/targets.ts";
@@ -211,7 +211,7 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
 }
 
 export interface StrayCall extends Pick<AgentCall, "resource" | "parameters" | "meta"> {
-  readonly scope: StrayScope;
+  readonly scope: StrayQuestion;
 }
 
 export interface CheckedPath {

@@ -134,12 +134,16 @@ export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting:
  * may recognise a copy that the declarations do not identify. A failure of that monitor proves no copy, so the search
  * by the declarations decides then.
  */
-export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
+export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext) {
   if (spec.monitor === undefined) return await describeProvenCopy(spec, ctx);
 
   const seen = await spec.monitor(ctx, standardVerbs(spec, ctx, new Set()));
   if (seen === "stopped" || isUnknown(seen)) return undefined;
-  return typeof seen === "object" && "failed" in seen ? await describeProvenCopy(spec, ctx) : "Its monitor finds it.";
+  if (typeof seen === "object" && "failed" in seen) return await describeProvenCopy(spec, ctx);
+
+  const reason = "Its monitor finds it.";
+  const isPromoted = (typeof seen === "object" ? seen.state : seen) === "promoted";
+  return spec.promotion === undefined ? reason : { reason, isPromoted };
 }
 
 /**

@@ -4,6 +4,7 @@
 import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
 import { forEachPath, identityOf } from "../shared/file-queries.ts";
 import { examineStrayServer } from "./examination.ts";
+import { isStandby } from "./files.ts";
 import { type Holder, holderOf } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
@@ -39,8 +40,9 @@ export async function hasStrayServer(ctx: Ctx): Promise<boolean> {
   return holder === "server" || (holder !== "nobody" && (await serverProcesses(ctx)).length > 0);
 }
 
-export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
-  return (await hasStrayServer(ctx)) ? `A server runs on ${ctx.params.dataDirectory}.` : undefined;
+export async function strayCheck(ctx: Ctx) {
+  if (!(await hasStrayServer(ctx))) return undefined;
+  return { reason: `A server runs on ${ctx.params.dataDirectory}.`, isPromoted: !(await isStandby(ctx)) };
 }
 
 async function requestShutdown({ params, run }: Ctx, mode: string, timeoutMs: number): Promise<void> {

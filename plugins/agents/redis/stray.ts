@@ -19,7 +19,7 @@ import { type Connection, isNotListening, Unavailable } from "./client.ts";
 import { examineStrayServer, recordStop } from "./examination.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPersistence } from "./persistence.ts";
-import { hasBeenMember, infoValue, read, serverArguments, withServer, withServerBriefly } from "./server.ts";
+import { hasBeenMember, infoValue, isAlive, read, serverArguments, withServer, withServerBriefly } from "./server.ts";
 
 const REMEDY = "Stop it, and disable its unit.";
 
@@ -63,9 +63,14 @@ export async function strayServer(ctx: Ctx): Promise<DaemonCopy | undefined> {
   return holder?.isStray ? holder.copy : undefined;
 }
 
-export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
-  const pid = (await strayServer(ctx))?.identity?.pid;
-  return pid === undefined ? undefined : `A server (pid ${pid}) listens on port ${ctx.params.port}.`;
+/** In maintenance, this finds the instance's own server too. */
+export async function strayCheck(ctx: Ctx) {
+  const pid = ((await isAlive(ctx)) ? await ctx.daemon.adopt() : await strayServer(ctx))?.identity?.pid;
+  if (pid === undefined) return undefined;
+
+  const reason = `A server (pid ${pid}) listens on port ${ctx.params.port}.`;
+  const info = await withServerBriefly(ctx, (redis) => redis.call("INFO", "replication")).catch(() => undefined);
+  return info === undefined ? reason : { reason, isPromoted: infoValue(info, "role") === "master" };
 }
 
 /** Checks that the port is free. The agent would mistake another server's replies for those of its own. */

@@ -150,8 +150,9 @@ export const RESOURCES = {
   "stray-copy": {
     severity: "critical",
     meaning: "A service runs outside the cluster's control.",
-    describe: (resource: string, nodes: Names, others: Names, reason: string | undefined) => {
-      const title = `${resource} ${others.length > 0 ? "also runs" : "runs"} on ${named(nodes)}, outside the cluster's control`;
+    describe: (resource: string, nodes: Names, others: Names, reason: string | undefined, isPrimary = false) => {
+      const verb = others.length > 0 ? "also runs" : "runs";
+      const title = `${resource} ${verb}${isPrimary ? " as the primary" : ""} on ${named(nodes)}, outside the cluster's control`;
       const placed = `The cluster runs it ${others.length > 0 ? `on ${named(others)}` : "nowhere"}, and leaves this copy alone.`;
       const cause = reason === undefined ? placed : `${sentence(reason)} ${placed}`;
       const fix = `Stop it on ${named(nodes)}, and disable whatever has started it. Then check again with "${commandLine("doctor")}".`;

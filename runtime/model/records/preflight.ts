@@ -67,8 +67,19 @@ export interface Stray {
   readonly reason?: string;
 }
 
+export const SIGHTED_STATES = ["stopped", "running", "promoted"] as const;
+export type SightedState = (typeof SIGHTED_STATES)[number];
+
+/** What a node has found of an instance in a maintenance (preflight/sightings.ts). */
+export interface Sighting extends Pick<Stray, "instance" | "callId"> {
+  readonly state: SightedState;
+  /** It was found after another node had reported a copy that must not run beside it. */
+  readonly hasRival: boolean;
+}
+
 interface NodeResults {
   readonly strays: readonly Stray[];
+  readonly sightings: readonly Sighting[];
   /** The parameters whose values the fingerprints leave out. */
   readonly secretNames: ReadonlySet<string>;
   readonly byFingerprint: ReadonlyMap<string, Preflight>;
@@ -93,6 +104,7 @@ const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isCont
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
 /** Further stray copies are reported once these have ended. */
 const MAX_STRAYS = 32;
+const MAX_SIGHTINGS = 256;
 const OTHERS = "*";
 const OMITTED_SURVEY: Survey = { data: [], failure: "Too many resources have data paths." };
 
@@ -131,14 +143,16 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
 
 /**
  * The value of the attribute. Equal results give an equal text. The value has a size limit, which is spent in this
- * order: stray copies, reasons, surveys. Resources with the same result share one entry. `secretNames`: the parameters
- * that agents declare secret. Command lines are left out of the fingerprints like these.
+ * order: stray copies, sightings, reasons, surveys. Resources with the same result share one entry. `secretNames`: the
+ * parameters that agents declare secret. Command lines are left out of the fingerprints like these.
  */
 export function preflightText(
   results: readonly (readonly [Definition, Preflight, (Survey | undefined)?])[],
   secretNames: ReadonlySet<string>,
   allStrays: readonly Stray[] = [],
+  allSightings: readonly Sighting[] = [],
 ): string {
+  const sightings = allSightings.toSorted((a, b) => Number(b.hasRival) - Number(a.hasRival)).slice(0, MAX_SIGHTINGS);
   const strays = allStrays
     .slice(0, MAX_STRAYS)
     .map(({ reason, ...stray }) =>
@@ -146,7 +160,7 @@ export function preflightText(
     );
 
   const reasons = new Set<string>();
-  let room = REASONS_CHARACTERS - JSON.stringify(strays).length;
+  let room = REASONS_CHARACTERS - JSON.stringify([strays, sightings]).length;
   const fitted = (whole: string): string => {
     const reason = redactPasswordsInValue(oneLine(whole, MAX_REASON_CHARACTERS));
     if (!reasons.has(reason)) room -= JSON.stringify(reason).length + GROUP_CHARACTERS;
@@ -167,7 +181,12 @@ export function preflightText(
     ...group[0]?.result,
     resources: group.map(({ fingerprint }) => fingerprint).join(" "),
   }));
-  const record = { omitted: [...omitted].sort(compareText), results: groups, ...(strays.length > 0 && { strays }) };
+  const record = {
+    omitted: [...omitted].sort(compareText),
+    results: groups,
+    ...(strays.length > 0 && { strays }),
+    ...(sightings.length > 0 && { sightings }),
+  };
 
   const size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
   const surveys = fittedSurveys(entries, CIB_LIMITS.attributeCharacters - size);
@@ -220,7 +239,15 @@ function parseResults(text: string | undefined): NodeResults | undefined {
   }
   const surveys = isRecord(parsed["surveys"]) ? parsed["surveys"] : undefined;
   const strays = Array.isArray(parsed["strays"]) ? parsed["strays"].slice(0, MAX_STRAYS).flatMap(parseStray) : [];
-  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint, surveys, strays };
+  const sightings = Array.isArray(parsed["sightings"]) ? parsed["sightings"].flatMap(parseSighting) : [];
+  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint, surveys, strays, sightings };
+}
+
+function parseSighting(value: unknown): Sighting[] {
+  const { state: written, hasRival } = isRecord(value) ? value : {};
+  const state = SIGHTED_STATES.find((known) => known === written);
+  if (state === undefined) return [];
+  return parseStray(value).map(({ instance, callId }) => ({ instance, callId, state, hasRival: hasRival === true }));
 }
 
 function parseStray(value: unknown): Stray[] {
@@ -279,6 +306,10 @@ export function hasNotReadyIn(nodeState: Element | undefined): boolean {
 /** The stray copies as the node has recorded them. `straysIn` tells which of them still count. */
 export function recordedStrays(nodeState: Element | undefined): readonly Stray[] {
   return resultsIn(nodeState)?.strays ?? [];
+}
+
+export function recordedSightings(nodeState: Element | undefined): readonly Sighting[] {
+  return resultsIn(nodeState)?.sightings ?? [];
 }
 
 export function hasSurveys(cib: Element, node: string): boolean {

@@ -4,8 +4,11 @@
 // Like a preflight, the search bypasses the executor and the start records, so a copy is neither adopted nor stopped.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import * as Type from "typebox";
+import { Compile } from "typebox/compile";
 import { isAgentError } from "../../../sdk/errors.ts";
 import { parseMonitorResult } from "../../../sdk/monitor-result.ts";
+import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { MAX_STRAY_REASON_CHARACTERS, type StrayFinding } from "../../model/records/preflight/strays.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
@@ -31,6 +34,10 @@ const TIMEOUT_MS = 20_000;
 const RUNNING: StrayFinding = { state: "running" };
 const ABSENT: StrayFinding = { state: "absent" };
 const UNKNOWN: StrayFinding = { state: "unknown" };
+
+const strayCopy = Compile(
+  Type.Object({ reason: Type.String({ pattern: "\\S" }), isPromoted: Type.Optional(Type.Boolean()) }),
+);
 
 export interface StraySearchDeps {
   readonly plugins: AgentSource;
@@ -78,13 +85,16 @@ async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSig
 function findingOfMonitor(answer: unknown): StrayFinding {
   const state = parseMonitorResult(answer)?.state;
   if (state === undefined || state === "unknown") return UNKNOWN;
-  return state === "running" || state === "promoted" ? RUNNING : ABSENT;
+  return state === "running" || state === "promoted" ? { state: "running", isPromoted: state === "promoted" } : ABSENT;
 }
 
 function findingOfCheck(answer: unknown, redact: (text: string) => string): StrayFinding {
   if (answer === undefined || answer === null) return ABSENT;
-  if (typeof answer !== "string" || answer.trim() === "") return UNKNOWN;
-  return { state: "running", reason: oneLine(redact(answer), MAX_STRAY_REASON_CHARACTERS) };
+  const copy = typeof answer === "string" ? { reason: answer } : answer;
+  if (!strayCopy.Check(copy)) return UNKNOWN;
+
+  const reason = oneLine(redact(copy.reason), MAX_STRAY_REASON_CHARACTERS);
+  return { state: "running", reason, ...given({ isPromoted: copy.isPromoted }) };
 }
 
 async function askPlugin(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
@@ -105,10 +115,7 @@ async function askPlugin(call: StrayCall, deps: StraySearchDeps): Promise<StrayF
   return await withDeadline(timeoutMs, (signal) => unlessAborted(ask(signal), signal), deps.closing);
 }
 
-/**
- * Asks whether the resource runs here. Never rejects: an error gives "unknown", or "absent" if nothing is installed.
- */
-export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
+async function search(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
   try {
     // Without a turn of the event loop, a round of many resources would block the node.
     if (!(await isInScope(call, deps))) return await nextTurn(UNKNOWN);
@@ -123,4 +130,20 @@ export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise
     const hasCode = error instanceof GuestFailure || isAgentError(error);
     return hasCode && error.code === "not-installed" ? ABSENT : UNKNOWN;
   }
+}
+
+/**
+ * Asks whether the resource runs here. Never rejects: an error gives "unknown", or "absent" if nothing is installed.
+ */
+export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
+  const { isPromoted, ...finding } = await search(call, deps);
+  if (call.scope !== "maintenance") return finding;
+  if (finding.state !== "absent") return { ...finding, ...given({ isPromoted }) };
+
+  // An agent need not report its own daemon as a copy.
+  const daemon = deps.instances.daemons.of(call.resource.id, deps.closing);
+  return await daemon.adopt().then(
+    ({ identity }) => (identity === undefined ? ABSENT : RUNNING),
+    () => UNKNOWN,
+  );
 }

@@ -5,7 +5,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
-import { STRAY_SCOPES, strayFindingSchema } from "../../model/records/preflight/strays.ts";
+import { STRAY_QUESTIONS, strayFindingSchema } from "../../model/records/preflight/strays.ts";
 import { filesRequestSchema, surveySchema } from "../../model/records/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
@@ -122,7 +122,7 @@ const METHODS = {
   /** Runs a preflight check. */
   "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   /** Looks for a copy of a service that runs although the cluster has not started it there. */
-  stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
+  stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_QUESTIONS) }, result: strayFindingSchema.properties },
   /** Lists a resource's data paths and files. */
   "detailed-survey": {
     params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },

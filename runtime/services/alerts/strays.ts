@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
-import { straysIn } from "../../model/records/preflight/strays.ts";
+import { reportedCopiesIn } from "../../model/records/preflight/sightings.ts";
 import type { Stray } from "../../model/records/preflight.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 
@@ -25,7 +25,7 @@ export class StrayAlerts {
   changes(cib: Element): StrayChange[] {
     const owned = remoteStates(cib).filter(({ attributes }) => attributes[OWNER]?.startsWith(`${this.#self}.`));
     const copies = [nodeState(cib, `${this.#self}`), ...owned].flatMap((state) =>
-      straysIn(state).map((stray) => ({ ...stray, node: state?.attributes["uname"] ?? "" })),
+      reportedCopiesIn(cib, state).map((stray) => ({ ...stray, node: state?.attributes["uname"] ?? "" })),
     );
 
     const before = this.#announced;

@@ -41,7 +41,6 @@ import {
   type Preflight,
   preflightText,
   primitivesById,
-  type Stray,
 } from "../../../model/records/preflight.ts";
 import { safetyRecords } from "../../../model/records/safety-state.ts";
 import { recordProperty } from "../../../model/records/shared-record.ts";
@@ -78,6 +77,7 @@ const PUBLISH_INTERVAL_MS = 5_000;
 /** A publication covers all resources. */
 const PUBLISH_INTERVAL_MS_PER_RESOURCE = 2;
 
+const NOTHING_FOUND = { strays: [], sightings: [] };
 const READY: Preflight = { state: "ready" };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
 
@@ -146,7 +146,7 @@ function needsCheck(entry: Entry): boolean {
 export class Preflights {
   readonly #deps: PreflightDeps;
   readonly #strayChecks: StrayChecks;
-  #strays: readonly Stray[] = [];
+  #found: ReturnType<StrayChecks["current"]> = NOTHING_FOUND;
   #entries = new Map<string, Entry>();
   /** The entries of the file system resources. */
   #mounts: readonly Entry[] = [];
@@ -260,6 +260,7 @@ export class Preflights {
   #step(): void {
     if (this.#isClosed) return;
     this.#readCib();
+    if (this.#isActive) this.#strayChecks.followSightings();
     this.#beginChecks();
     this.#publish();
   }
@@ -508,9 +509,9 @@ export class Preflights {
    */
   #publish(): void {
     const { host, self, timers } = this.#deps;
-    const strays = this.#isActive ? this.#strayChecks.current() : [];
-    if (JSON.stringify(strays) !== JSON.stringify(this.#strays)) this.#published.isOutdated = true;
-    this.#strays = strays;
+    const found = this.#isActive ? this.#strayChecks.current() : NOTHING_FOUND;
+    if (JSON.stringify(found) !== JSON.stringify(this.#found)) this.#published.isOutdated = true;
+    this.#found = found;
 
     const members = host.standing?.view.members ?? [];
     const showsDetails = members.every(({ featureLevel }) => featureLevel >= FEATURES.surveyDetails);
@@ -527,7 +528,9 @@ export class Preflights {
           ? []
           : [[target, result, showsDetails ? survey : survey && withoutDetails(survey)] as const],
       );
-      const text = results.length + strays.length === 0 ? null : preflightText(results, this.#secretNames, strays);
+      const { strays, sightings } = found;
+      const isEmpty = results.length + strays.length + sightings.length === 0;
+      const text = isEmpty ? null : preflightText(results, this.#secretNames, strays, sightings);
       this.#published = { text, atMs: timers.nowMs(), isOutdated: false };
     }
     const { text, isOutdated } = this.#published;

@@ -49,7 +49,9 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   };
 
   const findStray: PreflightDeps["plugins"]["findStray"] = async (call) => {
-    if (!resourcesAllowedOn(host.cib, name).has(baseId(call.resource.id))) return { state: "absent" };
+    // In maintenance, a service may still run where it is no longer allowed.
+    if (!resourcesAllowedOn(host.cib, name).has(baseId(call.resource.id)))
+      return { state: call.scope === "maintenance" ? "unknown" : "absent" };
     return await link.request("stray", call, CHECK_TIMEOUT_MS).catch(() => ({ state: "unknown" }) as const);
   };
 

@@ -1,15 +1,18 @@
 // Finds stray copies: resources that the cluster has stopped on a node, but that run there nevertheless. It is a part
 // of each round of preflight checks (preflights.ts).
 //
+// In maintenance, it asks about every resource, and reports sightings instead (model/records/preflight/sightings.ts).
+//
 // A copy counts only if it is seen twice, and no member had an operation of its resource in progress meanwhile. A check
 // without an answer neither raises nor ends a report.
 //
 // The scope of a round says how far it goes. `light` starts no process unless there is a sign of the service. `full`
 // asks plugins and systemd units. `scripts` also asks script agents, whose monitors may write.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Timers } from "../../../kernel/driver.ts";
-import { given } from "../../../kernel/objects.ts";
+import { given, groupBy } from "../../../kernel/objects.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
@@ -18,14 +21,33 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { traitValues } from "../../../model/plugins/traits.ts";
+import { allSightings } from "../../../model/records/preflight/sightings.ts";
 import {
+  type Settled,
   STRAY_SCOPES,
   type StrayFinding,
+  type StrayQuestion,
   type StrayScope,
-  stoppedSince,
+  settledIn,
 } from "../../../model/records/preflight/strays.ts";
-import { discoverableOn, identityOf, presencesIn, startMeta } from "../../../model/records/preflight/targets.ts";
-import { type Definition, definitionOn, primitivesById, type Stray } from "../../../model/records/preflight.ts";
+import {
+  discoverableOn,
+  exclusiveStates,
+  identityOf,
+  isPromotable,
+  pausedOn,
+  presencesIn,
+  startMeta,
+} from "../../../model/records/preflight/targets.ts";
+import {
+  type Definition,
+  definitionOn,
+  primitivesById,
+  SIGHTED_STATES,
+  type SightedState,
+  type Sighting,
+  type Stray,
+} from "../../../model/records/preflight.ts";
 import { serviceOf } from "../../../node/survey-plans.ts";
 import type { PluginHost } from "../../../plugin-host/contracts.ts";
 import { isNative } from "../../../services/executor/ocf.ts";
@@ -55,16 +77,32 @@ export interface StrayDeps {
   readonly onError: (error: unknown) => void;
 }
 
-/** An instance that is stopped on the node. */
-interface Subject {
+/** An instance that is stopped on the node, or that an administrator may have changed. */
+interface Subject extends Settled {
   readonly instance: string;
   readonly definition: Definition;
-  readonly callId: number;
+  /** It is in maintenance here, or runs here while another node reports a rival. */
+  readonly isWatched: boolean;
+}
+
+interface Found {
+  readonly subject: Subject;
+  readonly state: SightedState;
+  readonly reason: string | undefined;
+  readonly hasRival: boolean;
+}
+
+/** Undefined without an answer. A running copy whose agent tells no role keeps the recorded one. */
+function stateOf({ state, isPromoted }: StrayFinding, subject: Subject): SightedState | undefined {
+  if (state !== "running") return state === "absent" ? "stopped" : undefined;
+  return (isPromoted ?? subject.state === "promoted") && isPromotable(subject.definition.resource)
+    ? "promoted"
+    : "running";
 }
 
 function isSame(one: Subject, other: Subject | undefined): boolean {
-  const keyOf = ({ definition, callId }: Subject) =>
-    JSON.stringify([callId, identityOf(definition), [...definition.parameters]]);
+  const keyOf = ({ definition, callId, isWatched }: Subject) =>
+    JSON.stringify([callId, isWatched, identityOf(definition), [...definition.parameters]]);
   return other !== undefined && keyOf(one) === keyOf(other);
 }
 
@@ -72,7 +110,7 @@ function isSame(one: Subject, other: Subject | undefined): boolean {
  * Whether a round of this scope asks the resource's agent. A passive plugin is never asked: it only observes, so it has
  * no service that anything else could start.
  */
-function isAsked(definition: Definition, scope: StrayScope): boolean {
+function isAsked(definition: Definition, scope: StrayQuestion): boolean {
   const resource = identityOf(definition);
   if (isNative(resource)) return definition.traits.passive !== true;
   return scope === "scripts" || resource.class === "systemd" || resource.class === "service";
@@ -94,11 +132,13 @@ export class StrayChecks {
   readonly #onChecked: () => void;
   readonly #due = new Map<string, StrayScope>();
   readonly #checking = new Set<string>();
-  /** The instances that ran at their last check, whether or not that has counted. */
+  /** The instances that differed from their history at their last check, whether or not that has counted. */
   readonly #suspects = new Set<string>();
-  readonly #found = new Map<string, Subject & { readonly reason: string | undefined }>();
+  readonly #found = new Map<string, Found>();
+  /** The states in which other nodes have sighted each instance. */
+  #elsewhere: ReadonlyMap<string, readonly SightedState[]> = new Map();
   #histories: { readonly list: readonly Element[]; readonly byId: ReadonlyMap<string, Element> } | undefined;
-  #isDiscoverable: ReturnType<typeof discoverableOn> | undefined;
+  #tests: Record<"isDiscoverable" | "isPaused", ReturnType<typeof pausedOn>> | undefined;
 
   constructor(deps: StrayDeps, onChecked: () => void) {
     this.#deps = deps;
@@ -119,17 +159,36 @@ export class StrayChecks {
 
   /** Call when the configuration or the node's attributes have changed. */
   reconfigured(): void {
-    this.#isDiscoverable = undefined;
+    this.#tests = undefined;
   }
 
-  /** The copies whose checks still hold, sorted. */
-  current(): Stray[] {
-    for (const [instance, found] of this.#found)
-      if (!isSame(found, this.#subject(instance))) this.#found.delete(instance);
+  /** Call after a change of the CIB. An instance is checked again when another node's sighting of it has changed. */
+  followSightings(): void {
+    const { host, self } = this.#deps;
+    const others = allSightings(host.cib).filter(({ node }) => node !== self.name);
+    const before = this.#elsewhere;
+    this.#elsewhere = new Map(
+      [...groupBy(others, ({ instance }) => instance)].map(([id, found]) => [id, found.map(({ state }) => state)]),
+    );
+    for (const instance of new Set([...before.keys(), ...this.#elsewhere.keys()]))
+      if (!isDeepStrictEqual(before.get(instance), this.#elsewhere.get(instance)) && !this.#due.has(instance))
+        this.#due.set(instance, "full");
+  }
 
-    return [...this.#found.values()]
-      .map(({ instance, callId, reason }) => ({ instance, callId, ...given({ reason }) }))
-      .sort((one, other) => (one.instance < other.instance ? -1 : 1));
+  /** The findings whose checks still hold, sorted. */
+  current(): { readonly strays: Stray[]; readonly sightings: Sighting[] } {
+    for (const [instance, { subject }] of this.#found)
+      if (!isSame(subject, this.#subject(instance))) this.#found.delete(instance);
+
+    const all = [...this.#found.values()].sort((a, b) => (a.subject.instance < b.subject.instance ? -1 : 1));
+    return {
+      strays: all.flatMap(({ subject: { instance, callId, isWatched }, reason }) =>
+        isWatched ? [] : { instance, callId, ...given({ reason }) },
+      ),
+      sightings: all.flatMap(({ subject: { instance, callId, isWatched }, state, hasRival }) =>
+        isWatched ? { instance, callId, state, hasRival } : [],
+      ),
+    };
   }
 
   /** Suspects go first: somebody may be waiting to see a repair. */
@@ -152,8 +211,9 @@ export class StrayChecks {
 
       this.#due.delete(instance);
       const subject = this.#subject(instance);
-      if (subject !== undefined && isAsked(subject.definition, scope))
-        this.#check(subject, scope).catch(this.#deps.onError);
+      const question = subject?.isWatched ? "maintenance" : scope;
+      if (subject !== undefined && isAsked(subject.definition, question))
+        this.#check(subject, question).catch(this.#deps.onError);
     }
   }
 
@@ -168,21 +228,36 @@ export class StrayChecks {
     return this.#histories.byId;
   }
 
-  /** Undefined unless the instance is known to be stopped here, and its agent may be asked. */
+  /** Undefined unless the instance is at rest here, is stopped or watched, and its agent may be asked. */
   #subject(instance: string): Subject | undefined {
     const { host, self, machine, moment } = this.#deps;
     const history = this.#historiesById().get(instance);
-    const callId = history && stoppedSince(history);
-    if (callId === undefined || machine.pendingResources.includes(instance)) return undefined;
+    const settled = history && settledIn(history);
+    if (settled === undefined || machine.pendingResources.includes(instance)) return undefined;
 
     const now = moment();
     const resource = primitivesById(configurationAt(host.cib, now)).get(baseId(instance));
-    this.#isDiscoverable ??= discoverableOn(host.cib, self.name, now);
-    if (resource === undefined || !this.#isDiscoverable(resource)) return undefined;
-    return { instance, callId, definition: definitionOn(host.cib, resource, self.name, now) };
+    this.#tests ??= {
+      isDiscoverable: discoverableOn(host.cib, self.name, now),
+      isPaused: pausedOn(host.cib, self.name, now),
+    };
+    if (resource === undefined) return undefined;
+
+    const isWatched = this.#tests.isPaused(resource) || this.#hasRival(instance, resource, settled.state);
+    if ((!isWatched && settled.state !== "stopped") || !this.#tests.isDiscoverable(resource)) return undefined;
+    return { instance, ...settled, isWatched, definition: definitionOn(host.cib, resource, self.name, now) };
   }
 
-  #ask({ instance, definition }: Subject, scope: StrayScope): Promise<StrayFinding> {
+  /** Whether another node has sighted a copy that must not run beside one in this state. */
+  #hasRival(instance: string, resource: Definition["resource"], state: SightedState): boolean {
+    const others = this.#elsewhere.get(instance);
+    if (others === undefined) return false;
+
+    const exclusive = exclusiveStates(resource);
+    return exclusive.includes(state) && others.some((other) => exclusive.includes(other));
+  }
+
+  #ask({ instance, definition }: Subject, scope: StrayQuestion): Promise<StrayFinding> {
     const { host, self, plugins, moment } = this.#deps;
     const placement = placementOn({ id: `${self.id}`, name: self.name }, instance, host.cib, moment());
     const meta = {
@@ -195,27 +270,34 @@ export class StrayChecks {
     return plugins.findStray({ resource, parameters: Object.fromEntries(definition.parameters), meta, scope });
   }
 
-  async #confirmedFinding(subject: Subject, scope: StrayScope): Promise<StrayFinding> {
+  /** A new difference from the history has to be seen twice. */
+  async #confirmedFinding(subject: Subject, scope: StrayQuestion): Promise<StrayFinding> {
     const finding = await this.#ask(subject, scope);
-    if (finding.state !== "running" || this.#found.has(subject.instance)) return finding;
+    const known = [undefined, subject.state, this.#found.get(subject.instance)?.state];
+    if (known.includes(stateOf(finding, subject))) return finding;
 
     await new Promise<void>((resolve) => this.#deps.timers.after(CONFIRM_MS, resolve));
     return isSame(subject, this.#subject(subject.instance)) ? await this.#ask(subject, scope) : { state: "unknown" };
   }
 
-  async #check(subject: Subject, scope: StrayScope): Promise<void> {
+  async #check(subject: Subject, scope: StrayQuestion): Promise<void> {
     const { instance, definition } = subject;
-    const { secrets } = this.#deps;
+    // A rival counts only if it was reported before this check.
+    const contested = SIGHTED_STATES.filter((state) => this.#hasRival(instance, definition.resource, state));
 
     this.#checking.add(instance);
-    const { state, reason } = await this.#confirmedFinding(subject, scope);
-    if (state === "absent" || (state === "running" && this.#belongsToAnother(definition))) {
+    const finding = await this.#confirmedFinding(subject, scope);
+    const state = stateOf(finding, subject);
+    const hasRival = state !== undefined && subject.isWatched && contested.includes(state);
+    const isUnexpected = subject.state === "stopped" && finding.state === "running";
+    if ((state === subject.state && !hasRival) || (isUnexpected && this.#belongsToAnother(definition))) {
       this.#suspects.delete(instance);
       this.#found.delete(instance);
-    } else if (state === "running") {
+    } else if (state !== undefined) {
       this.#suspects.add(instance);
+      const reason = finding.reason && this.#deps.secrets.redact(finding.reason);
       if ((await this.#hasNoOperation(instance)) && isSame(subject, this.#subject(instance)))
-        this.#found.set(instance, { ...subject, reason: reason && secrets.redact(reason) });
+        this.#found.set(instance, { subject, state, reason, hasRival });
     }
 
     this.#checking.delete(instance);

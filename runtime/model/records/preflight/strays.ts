@@ -9,7 +9,7 @@ import { idOf } from "../../cib/elements.ts";
 import { AWAITS_MIGRATION, entriesOf, FAILED_MIGRATION, historiesOf, isProbe } from "../../history/entries.ts";
 import { readHistory } from "../../status/history.ts";
 import { closed } from "../../values/schema.ts";
-import { recordedStrays, type Stray } from "../preflight.ts";
+import { recordedStrays, type SightedState, type Stray } from "../preflight.ts";
 
 /**
  * How far a search for stray copies goes. `light` starts no process unless there is a sign of the service. `full` asks
@@ -18,11 +18,17 @@ import { recordedStrays, type Stray } from "../preflight.ts";
 export const STRAY_SCOPES = ["light", "full", "scripts"] as const;
 export type StrayScope = (typeof STRAY_SCOPES)[number];
 
+/** What one call asks. `maintenance` is like `full`, but the cluster's own copy counts too, and its role is wanted. */
+export const STRAY_QUESTIONS = [...STRAY_SCOPES, "maintenance"] as const;
+export type StrayQuestion = (typeof STRAY_QUESTIONS)[number];
+
 export const MAX_STRAY_REASON_CHARACTERS = 200;
 
 /** `unknown`: the agent was not asked, or gave no answer. */
 export const strayFindingSchema = closed({
   state: Type.Enum(["running", "absent", "unknown"]),
+  /** Only for the question `maintenance`, and if the agent tells. */
+  isPromoted: Type.Optional(Type.Boolean()),
   /** What the agent has found. */
   reason: Type.Optional(Type.String({ maxLength: 4 * MAX_STRAY_REASON_CHARACTERS })),
 });
@@ -31,17 +37,24 @@ export type StrayFinding = Static<typeof strayFindingSchema>;
 /** Reads a history without its configuration: every role is told apart, and no failure expires. */
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 
-/**
- * The call id of the stop or probe by which the cluster knows the instance to be stopped. Undefined if it runs, has
- * failed, or takes part in a live migration.
- */
-export const stoppedSince = memoize((history: Element): number | undefined => {
+/** What a history says of an instance that is at rest. */
+export interface Settled {
+  readonly state: SightedState;
+  /** Of the last operation that could have changed the state. */
+  readonly callId: number;
+}
+
+/** Undefined if the instance has failed, has a pending operation, or takes part in a live migration. */
+export const settledIn = memoize((history: Element): Settled | undefined => {
   if (AWAITS_MIGRATION in history.attributes || FAILED_MIGRATION in history.attributes) return undefined;
 
   const { role, failed } = readHistory(history, "", HISTORY_CONTEXT).activity;
   const last = entriesOf(history).findLast(({ operation, intervalMs }) => intervalMs === 0 && operation !== "notify");
-  if (last === undefined || last.callId < 0 || failed || role !== "Stopped") return undefined;
-  return last.operation === "stop" || isProbe(last) ? last.callId : undefined;
+  if (last === undefined || last.callId < 0 || failed) return undefined;
+
+  const { callId } = last;
+  if (role !== "Stopped") return { state: role === "Promoted" ? "promoted" : "running", callId };
+  return last.operation === "stop" || isProbe(last) ? { state: "stopped", callId } : undefined;
 });
 
 /**
@@ -55,6 +68,7 @@ export function straysIn(state: Element | undefined): Stray[] {
   const histories = new Map(historiesOf(state).map((history) => [idOf(history), history]));
   return recorded.filter(({ instance, callId }) => {
     const history = histories.get(instance);
-    return history !== undefined && stoppedSince(history) === callId;
+    const settled = history && settledIn(history);
+    return settled?.state === "stopped" && settled.callId === callId;
   });
 }

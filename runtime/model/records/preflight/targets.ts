@@ -20,7 +20,7 @@ import { readHistory } from "../../status/history.ts";
 import { ruleHolds } from "../../values/rule.ts";
 import { INFINITY, parseScore } from "../../values/score.ts";
 import { isPromotedRole, isTrue, parseBoolean, sameText } from "../../values/text.ts";
-import { type Definition, definitionOn, primitivesById } from "../preflight.ts";
+import { type Definition, definitionOn, primitivesById, type SightedState } from "../preflight.ts";
 import { mountPointsOf } from "./suppliers.ts";
 
 /**
@@ -54,6 +54,13 @@ export function isPromotable(resource: ConfiguredResource): boolean {
  */
 export function isOnOneNode(resource: ConfiguredResource): boolean {
   return cloneOf(resource) === undefined || isPromotable(resource);
+}
+
+/** The states in which only one node may have an instance. */
+export function exclusiveStates(resource: ConfiguredResource): readonly SightedState[] {
+  const meta = cloneOf(resource)?.meta;
+  if (!meta || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1") return ["running", "promoted"];
+  return (meta.get("promoted-max") ?? meta.get("master-max") ?? "1") === "1" ? ["promoted"] : [];
 }
 
 /**
@@ -158,6 +165,12 @@ function isNodeInMaintenance(cib: Element, node: string, moment: Moment): boolea
   return maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
 }
 
+/** Returns a test of whether a primitive is in maintenance on the node. */
+export function pausedOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
+  const isNodePaused = isNodeInMaintenance(cib, node, moment);
+  return ({ meta }) => isNodePaused || isTrue(meta.get("maintenance"));
+}
+
 function isService(resource: ConfiguredResource): boolean {
   return resource.config.attributes["class"] !== "stonith" && agentOf(resource) !== REMOTE_AGENT;
 }
@@ -167,12 +180,10 @@ function isService(resource: ConfiguredResource): boolean {
  * banned primitives. It excludes the parts of a bundle, whose agents need what only an operation supplies.
  */
 export function discoverableOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
-  if (isNodeInMaintenance(cib, node, moment)) return () => false;
   const verdictOn = locationsOn(cib, node, moment, "current");
 
   return (resource) =>
     isService(resource) &&
-    !isTrue(resource.meta.get("maintenance")) &&
     lineageOf(resource).every(({ id, config }) => {
       const { isUnprobed, isElsewhere } = verdictOn(id);
       return config.name !== "bundle" && !isUnprobed && !isElsewhere;
@@ -186,15 +197,14 @@ export function discoverableOn(cib: Element, node: string, moment: Moment): (res
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
   const isAllowed = allowedOn(cib, node, moment, "current");
-  const isNodePaused = isNodeInMaintenance(cib, node, moment);
+  const isPaused = pausedOn(cib, node, moment);
 
   const targets = new Map<string, Target>();
   for (const [id, resource] of primitivesById(configuration)) {
     if (!isService(resource) || isDisabled(resource) || !isAllowed(resource)) continue;
     if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
 
-    const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));
-    targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused });
+    targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused: isPaused(resource) });
   }
   return targets;
 }

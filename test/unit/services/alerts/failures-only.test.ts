@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { idOf } from "../../../../runtime/model/cib/elements.ts";
 import { nodeState } from "../../../../runtime/model/cib/status-section.ts";
 import { historiesOf } from "../../../../runtime/model/history/entries.ts";
-import { stoppedSince } from "../../../../runtime/model/records/preflight/strays.ts";
+import { settledIn } from "../../../../runtime/model/records/preflight/strays.ts";
 import { PREFLIGHT_ATTRIBUTE, preflightText } from "../../../../runtime/model/records/preflight.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { OUTAGE_DELAY_MS } from "../../../../runtime/services/alerts/outage-tracker.ts";
@@ -149,7 +149,7 @@ test("the end of a stray copy is sent only with outage-ends", () => {
   const pages = ["true", "false"].map((value) => {
     const { cluster, pager } = started(service("db"), ban("db", "n1"), undefined, meta("ends", "outage-ends", value));
     const history = historiesOf(nodeState(cluster.node(1).machine.cib, "1")).find((one) => idOf(one) === "db");
-    const callId = stoppedSince(history ?? assert.fail()) ?? assert.fail();
+    const { callId } = settledIn(history ?? assert.fail()) ?? assert.fail();
 
     for (const strays of [[{ instance: "db", callId }], []]) {
       cluster.input(1, { type: "attribute", name: PREFLIGHT_ATTRIBUTE, value: preflightText([], new Set(), strays) });
