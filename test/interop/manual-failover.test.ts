@@ -65,6 +65,69 @@ test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the 
   await cluster.sh(one, findOnRival);
 });
 
+test("PostgreSQL: a server that was started by hand is adopted without a restart, and two primaries are critical", {
+  skip: skip || requires({ pg_ctlcluster: "postgresql" }),
+}, async (t) => {
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
+  const [one, two] = [cluster.node("n1"), cluster.node("n2")];
+  const control = (node: ClusterNode, verb: string) =>
+    cluster.sh(node, `pg_ctlcluster --skip-systemctl-redirect 15 main ${verb}`);
+  const sql = (node: ClusterNode, text: string) => cluster.sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
+  const starts = (...nodes: ClusterNode[]) =>
+    Promise.all(nodes.map((node) => sql(node, "SELECT pg_postmaster_start_time()")));
+  /** Ends the maintenance, and waits until that node is the primary. Resolves with the preview. */
+  const end = async (primary: ClusterNode) => {
+    const preview = await cluster.sh(one, "systole maintenance off --plan");
+    await cluster.sh(one, "systole maintenance off --yes --wait");
+    await promotedOn(cluster, one, 2, (node) => node === primary.name);
+    return preview;
+  };
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
+  await promotedOn(cluster, one, 2, (node) => node === "n1");
+
+  await t.test("both are restarted", async () => {
+    await cluster.sh(one, "systole maintenance on --yes --wait");
+    for (const node of [two, one]) await control(node, "restart");
+    await sql(one, "CREATE TABLE restarted AS SELECT 1");
+    const before = await starts(one, two);
+
+    assert.doesNotMatch(await end(one), /\bdb\b/);
+    assert.deepEqual(await starts(one, two), before);
+    await cluster.sh(one, "systole resource move db-clone n2 --yes --wait; systole resource clear db-clone --yes");
+    await promotedOn(cluster, one, 2, (node) => node === "n2");
+    assert.equal(await sql(two, "TABLE restarted"), "1");
+  });
+
+  await t.test("the replica is restarted and promoted", async () => {
+    const check = async () => {
+      for (const node of cluster.nodes) await cluster.client(node).call("checkup", {});
+      return await cluster.attempt(one, "systole status --check");
+    };
+    await cluster.sh(one, "systole maintenance on --yes --wait");
+    await control(one, "restart");
+    await control(one, "promote");
+    await eventually(async () => (await check()).code === 2, "two primaries are critical");
+    await cluster.event("the alert", 0, { code: "stray-copy", node: "n1", resource: "db" });
+    assert.notEqual((await cluster.attempt(one, "systole maintenance off --yes")).code, 0);
+
+    await control(two, "stop");
+    await check();
+    await cluster.event("its end", 0, { code: "stray-copy-ended", node: "n1" });
+    await sql(one, "SET synchronous_commit = local; CREATE TABLE promoted AS SELECT 2");
+    const before = await starts(one);
+    await end(one);
+    assert.deepEqual(await starts(one), before);
+    await eventually(async () => (await sql(two, "TABLE promoted")) === "2", "the replica follows");
+  });
+
+  await t.test("a replica with a recovery target is restarted", async () => {
+    await cluster.sh(one, "systole maintenance on --yes --wait");
+    await control(two, "restart -- -o --recovery_target_name=early");
+    await end(one);
+    assert.equal(await sql(two, "SHOW recovery_target_name"), "");
+  });
+});
+
 test("Redis: a primary that was restarted by hand is replaced, and one that refuses writes survives a restart", {
   skip: skip || requires({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {

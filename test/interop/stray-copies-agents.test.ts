@@ -75,4 +75,21 @@ test("the bundled agents find a server that was started by hand, and leave it al
   // Each of these fails unless its copy still runs.
   for (const { stop } of Object.values(SERVICES)) await cluster.sh(node, stop);
   await shows([]);
+
+  await t.test("a server that was started in maintenance is adopted, and later stopped", async () => {
+    const pids = () => cluster.attempt(node, "pgrep -o -x nginx; pgrep -x mariadbd").then(({ out }) => out.trim());
+    await cluster.sh(node, "systole maintenance on --yes --wait; systole resource start sql; systole resource start web");
+    for (const { start } of [SERVICES.sql, SERVICES.web]) await cluster.sh(node, `exec >/dev/null 2>&1; ${start}`);
+    await cluster.sh(node, "mariadb-admin --wait=30 ping");
+    const started = await pids();
+
+    assert.doesNotMatch(await cluster.sh(node, "systole maintenance off --plan"), /\b(sql|web)\b/);
+    await cluster.sh(node, "systole maintenance off --yes --wait");
+    for (const id of ["sql", "web"]) await cluster.runs(node, id);
+    assert.equal(await pids(), started);
+    assert.deepEqual(cluster.status(node)?.failures, []);
+
+    await cluster.sh(node, "systole resource stop sql --yes --wait; systole resource stop web --yes --wait");
+    assert.equal(await pids(), "");
+  });
 });

@@ -151,6 +151,59 @@ test("stray copies on a standby", { skip }, async (t) => {
     );
   });
 
+  await t.test("in maintenance, the status follows a move by hand, and only a double run is critical", async () => {
+    const look = () => Promise.all(cluster.nodes.map((node) => cluster.client(node).call("checkup", {})));
+    const runsOn = (expected: string) =>
+      eventually(async () => {
+        await look();
+        const app = cluster.status(n1)?.resources[0]?.members.find(({ id }) => id === "app");
+        return app?.activities.map(({ node }) => node).join() === expected;
+      }, `app runs on "${expected}"`);
+    await cluster.sh(n1, "systole maintenance on --yes --wait");
+    const [recorded, since] = [await histories(), cluster.watch.events.length];
+    await onStandby("rm -f /run/monitors");
+
+    await cluster.sh(n1, "systemctl stop app");
+    await onStandby("systemctl start app");
+    // n1 looks because of what n2 reports.
+    await cluster.client(n2).call("checkup", { asksScripts: true });
+    await runsOn("n2");
+    await onStandby("systemctl stop app; test ! -e /run/monitors");
+    await runsOn("");
+    await cluster.sh(n1, "systemctl start app");
+    await runsOn("n1");
+    const alarms = cluster.watch.events.slice(since).filter(({ severity }) => severity === "error");
+    assert.deepEqual(alarms, []);
+
+    await onStandby("systemctl start app");
+    await shows("2 app n2", () => cluster.client(n2).call("checkup", {}));
+    await onStandby("systemctl stop app");
+    await shows("", look);
+    assert.deepEqual(await histories(), recorded);
+    await cluster.sh(n1, "systole maintenance off --yes --wait");
+  });
+
+  await t.test("a daemon that is adopted from a unit is stopped with that unit", async () => {
+    const command = "/usr/bin/tail -f /etc/hostname";
+    cluster.machine(n2).unit("follow.service", `[Service]\nExecStart=${command}\nRestart=always\n`);
+    const parameters = "--param program=/usr/bin/tail --param 'arguments=-f /etc/hostname'";
+    await cluster.sh(
+      n1,
+      `systole resource create follow process ${parameters} --param dataPaths=/etc/hostname --meta stateless=true --wait`,
+    );
+    await cluster.sh(n1, "systole resource move follow n1 --yes --wait; systole resource clear follow --yes");
+    await cluster.sh(n1, "systole maintenance on --yes --wait; kill $(pgrep -x tail)");
+    const state = () => onStandby("systemctl show -p MainPID,ActiveState follow");
+    await onStandby("systemctl daemon-reload; systemctl start follow");
+    const started = await state();
+
+    await cluster.sh(n1, "systole maintenance off --yes --wait");
+    await cluster.runs(n1, "follow", (on) => on === "n2");
+    assert.equal(await state(), started);
+    await cluster.sh(n1, "systole resource stop follow --yes --wait");
+    assert.equal(await state(), "MainPID=0\nActiveState=inactive");
+  });
+
   await t.test("doctor names the lines of fstab that would mount the disk", async () => {
     // For each line, whether `doctor` must name it.
     const lines = {

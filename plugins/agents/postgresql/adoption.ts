@@ -47,10 +47,12 @@ export async function adoptStrayServer(ctx: Ctx): Promise<boolean> {
   const record = ctx.placement?.wasUnmanaged ? await readRecord(ctx.record) : undefined;
   if (record === undefined) return false;
 
-  const isAdoptable = async () =>
-    (await readControl(ctx)).database === record.database && (await mayKeepRole(ctx, record, await read(ctx)));
-  // A server that cannot be examined is not healthy.
-  const postmaster = (await isAdoptable().catch(() => false)) ? await findPostmaster(ctx) : undefined;
+  const findAdoptable = async () => {
+    const isSameDatabase = (await readControl(ctx)).database === record.database;
+    return isSameDatabase && (await mayKeepRole(ctx, record, await read(ctx))) ? await findPostmaster(ctx) : undefined;
+  };
+  // A server that cannot be examined is restarted.
+  const postmaster = await findAdoptable().catch((error: unknown) => void ctx.log.warn(String(error)));
   if (postmaster === undefined || !(await adoptCopy(ctx, postmaster))) return false;
 
   await recordInstallation(ctx);

@@ -166,7 +166,8 @@ export const permissions = {
     "sleep infinity",
   ],
   user: ["{user}"],
-  unix: ["/**/.s.PGSQL.*"],
+  // To find the server that listens there (adoption.ts).
+  unix: ["{socket}/.s.PGSQL.*", "/tmp/.s.PGSQL.*", "/run/*/.s.PGSQL.*", "/var/run/*/.s.PGSQL.*"],
   read: [
     "{dataDirectory}/PG_VERSION",
     "{dataDirectory}/postgresql.auto.conf",
