@@ -113,7 +113,7 @@ export function* statusSteps(
   // If watchdogs fence only through the property, they count as one fence device.
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
-  const statuses = nodeStatuses(nodes, histories, {
+  const statuses = nodeStatuses(nodes, withSightings(histories, nodes, configured), {
     coordinator,
     localNode,
     fencing,

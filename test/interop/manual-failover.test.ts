@@ -123,8 +123,8 @@ test("PostgreSQL: a server that was started by hand is adopted without a restart
   await t.test("a replica with a recovery target is restarted", async () => {
     await cluster.sh(one, "systole maintenance on --yes --wait");
     await control(two, "restart -- -o --recovery_target_name=early");
-    await end(one);
-    assert.equal(await sql(two, "SHOW recovery_target_name"), "");
+    await cluster.sh(one, "systole maintenance off --yes --force");
+    await eventually(async () => (await sql(two, "SHOW recovery_target_name")) === "", "the restart");
   });
 });
 

@@ -191,8 +191,8 @@ test("stray copies on a standby", { skip }, async (t) => {
       n1,
       `systole resource create follow process ${parameters} --param dataPaths=/etc/hostname --meta stateless=true --wait`,
     );
-    await cluster.sh(n1, "systole resource move follow n1 --yes --wait; systole resource clear follow --yes");
-    await cluster.sh(n1, "systole maintenance on --yes --wait; kill $(pgrep -x tail)");
+    await cluster.sh(n1, "systole resource move follow n2 --yes --wait");
+    await onStandby("systole maintenance on --yes --wait; kill $(pgrep -x tail)");
     const state = () => onStandby("systemctl show -p MainPID,ActiveState follow");
     await onStandby("systemctl daemon-reload; systemctl start follow");
     const started = await state();

@@ -36,7 +36,7 @@ export function healthOf(status: ClusterStatus, states: States, problems: readon
  */
 function verdict(status: ClusterStatus, [worst]: readonly Problem[]): Pick<Health, "tone" | "headline"> {
   if (worst?.level === 2) return { tone: "bad", headline: worst.title };
-  if (status.maintenance) return { tone: "warn", headline: "Maintenance: nothing is started, stopped or monitored" };
+  if (status.maintenance) return { tone: "warn", headline: "Maintenance: nothing is started, stopped or recovered" };
   const restriction = status.leftBehind.find(({ kind }) => kind !== "move")?.text;
   const failover = status.readiness?.verdict === "fails" ? status.readiness.text.replace(/\.$/, "") : undefined;
   const warning = worst?.title ?? restriction ?? failover;

@@ -71,7 +71,7 @@ export const NODES = {
     severity: "expected",
     blocks: ["patch"],
     meaning: "The cluster is in maintenance.",
-    describe: () => withFix("Maintenance mode: nothing is started, stopped or monitored"),
+    describe: () => withFix("Maintenance mode: nothing is started, stopped or recovered"),
   },
   "node-override": {
     severity: "expected",

@@ -140,7 +140,7 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
   const now = isTrue(readOption(optionTarget, "maintenance-mode"));
   if (node !== undefined) return nodeMaintenanceEdits(cib, node, wanted, now);
   const labels = wanted
-    ? "in maintenance: nothing is started, stopped or monitored"
+    ? "in maintenance: nothing is started, stopped or recovered"
     : "out of maintenance: resources are managed";
   const notes = competingSets(cib, optionTarget, ["maintenance-mode"]);
   if (now === wanted) return plan([], `The cluster is already ${labels}.`, notes);

@@ -1,12 +1,13 @@
 // Shows in the status what the nodes have found in a maintenance, in place of what their histories say.
 
-import { given } from "../../kernel/objects.ts";
+import { baseId } from "../cib/resources.ts";
 import { sightingsIn } from "../records/preflight/sightings.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 
-const DETAIL = "changed by hand";
+const BY_HAND = { failed: false, blocked: false, detail: "changed by hand" };
+const NO_FAILURES = { failedOperations: [], hasFailures: false, needsFence: false, awaitsFence: false };
 
 export function withSightings(
   histories: readonly ResourceOnNode[],
@@ -18,15 +19,16 @@ export function withSightings(
     .filter(({ isChanged }) => isChanged);
   if (changed.length === 0) return histories;
 
-  const states = new Map(changed.map(({ node, instance, state }) => [`${node} ${instance}`, state]));
-  return histories.map((history) => {
-    const { node, id, base, activity } = history;
-    const state = states.get(`${node} ${id}`);
-    if (state === undefined) return history;
+  const replaced = new Set(changed.map(({ node, instance }) => `${node} ${instance}`));
+  const found = changed.flatMap(({ node, instance: id, state }): ResourceOnNode[] => {
+    const base = baseId(id);
+    const primitive = configured.primitives.get(base);
+    if (primitive === undefined || state === "stopped") return [];
 
-    const running = configured.primitives.get(base)?.promotable ? "Unpromoted" : "Started";
-    const role = ({ stopped: "Stopped", running, promoted: "Promoted" } as const)[state];
-    const instance = given({ instance: activity.instance });
-    return { ...history, activity: { node, role, ...instance, failed: false, blocked: false, detail: DETAIL } };
+    const running = primitive.promotable ? "Unpromoted" : "Started";
+    const role = state === "promoted" ? "Promoted" : running;
+    const activity = { node, role, ...(id !== base && { instance: id }), ...BY_HAND } as const;
+    return [{ id, base, agent: primitive.agent, node, activity, ...NO_FAILURES }];
   });
+  return [...histories.filter(({ node, id }) => !replaced.has(`${node} ${id}`)), ...found];
 }

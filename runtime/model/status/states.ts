@@ -29,7 +29,7 @@ const RESOURCE_STATES = {
     meaning: "It runs in a partition without quorum. It may be stopped, or its node fenced.",
   },
   "left running": { tone: "warn", meaning: "Its node has left without stopping it. It is not monitored." },
-  maintenance: { tone: "warn", meaning: "It is not started, stopped or monitored. Its role is the last known." },
+  maintenance: { tone: "warn", meaning: "It is not started, stopped or recovered. Its role is the last known." },
   unmanaged: { tone: "warn", meaning: "The cluster does not start, stop or recover it. Its role is the last known." },
   degraded: { tone: "warn", meaning: "It works, but its agent reports that it needs attention." },
   orphan: { tone: "warn", meaning: "It runs, but is no longer configured." },
@@ -51,7 +51,7 @@ const NODE_STATES = {
   offline: { tone: "neutral", meaning: "It has left the cluster, was fenced, or is not connected." },
   "left running": { tone: "warn", meaning: "It is offline, and has left its resources running, unmonitored." },
   "no quorum": { tone: "warn", meaning: "It is online, in a partition without quorum." },
-  maintenance: { tone: "warn", meaning: "It is online. Its resources are not started, stopped or monitored." },
+  maintenance: { tone: "warn", meaning: "It is online. Its resources are not started, stopped or recovered." },
   standby: { tone: "warn", meaning: "It is online, but may run no resources. A member still votes." },
   online: { tone: "good", meaning: "It takes part in the cluster." },
 } as const satisfies Record<string, StateDisplay>;
