@@ -73,7 +73,11 @@ export default defineResourceAgent({
     const stray = await strayServer(ctx);
     if (stray === undefined) return "stopped";
     // A server that lacks the agent's options for durability has to be restarted.
-    const isDurable = () => readSettings(ctx).then((settings) => durabilityArguments(settings).length === 0, () => false);
+    const isDurable = () =>
+      readSettings(ctx).then(
+        (settings) => durabilityArguments(settings).length === 0,
+        () => false,
+      );
     if (!(await isDurable()) || !(await adoptCopy(ctx, stray.identity))) return { failed: describeStray(stray) };
 
     // It has read the configuration anew.

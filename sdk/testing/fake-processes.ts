@@ -48,7 +48,11 @@ export function asProcess({ identity, program, args }: NonNullable<FakeDaemon["r
   return { identity, environment: {}, command: [program, ...args], addresses: "all" };
 }
 
-function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemon, "findCopies" | "adoptCopy" | "stopCopy">> {
+function fakeCopies({
+  daemon,
+  processes,
+  guard,
+}: FakeDeps): Required<Pick<Daemon, "findCopies" | "adoptCopy" | "stopCopy">> {
   const found: DaemonCopy[] = [];
   return {
     async findCopies(program, args, wanted, { configuredBy, paths = [] } = {}) {

@@ -78,7 +78,10 @@ test("the bundled agents find a server that was started by hand, and leave it al
 
   await t.test("a server that was started in maintenance is adopted, and later stopped", async () => {
     const pids = () => cluster.attempt(node, "pgrep -o -x nginx; pgrep -x mariadbd").then(({ out }) => out.trim());
-    await cluster.sh(node, "systole maintenance on --yes --wait; systole resource start sql; systole resource start web");
+    await cluster.sh(
+      node,
+      "systole maintenance on --yes --wait; systole resource start sql; systole resource start web",
+    );
     for (const { start } of [SERVICES.sql, SERVICES.web]) await cluster.sh(node, `exec >/dev/null 2>&1; ${start}`);
     await cluster.sh(node, "mariadb-admin --wait=30 ping");
     const started = await pids();

@@ -33,7 +33,14 @@ import { AgentLog } from "./agent-log.ts";
 import { stopAdopted } from "./daemon-adoption.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
-import { type DaemonRecord, type Intention, readRecord, removeRecord, type Supervisor, writeRecord } from "./daemon-record.ts";
+import {
+  type DaemonRecord,
+  type Intention,
+  readRecord,
+  removeRecord,
+  type Supervisor,
+  writeRecord,
+} from "./daemon-record.ts";
 import { signalLeader, stopDaemon } from "./daemon-stop.ts";
 import type { StopCall } from "./grace-period.ts";
 import { OutputAppender } from "./output-appender.ts";

@@ -47,7 +47,9 @@ export function readOnlyContext(context: HostContext): HostContext {
     ...context,
     state: { ...state, set: refused("ctx.state.set"), remove: refused("ctx.state.remove") },
     io: () => ({ ...context.io(), fs: { ...context.io().fs, ...writers } }),
-    ...(daemon && { daemon: { ...daemon, start: control, signal: control, stop: control, stopCopy: control, adoptCopy: control } }),
+    ...(daemon && {
+      daemon: { ...daemon, start: control, signal: control, stop: control, stopCopy: control, adoptCopy: control },
+    }),
     ...(attributes && { attributes: { ...attributes, set, remove: set } }),
     ...(record && { record: { ...record, replace: refused("ctx.record.replace") } }),
     ...(processes && { processes: { ...processes, kill, signal: kill } }),

@@ -35,6 +35,7 @@ export default defineResourceAgent({
   actions: {
     find: action(async (ctx, ...search) => (await findCopies(ctx, ...search)).map((copy) => [copy.identity?.pid, copy.startedBy, copy.match])),
     end: action(async (ctx, ...search) => stopCopy(ctx, (await findCopies(ctx, ...search))[0].identity, { graceMs: 50 })),
+    adopt: action(async (ctx, ...search) => ctx.daemon.adoptCopy((await findCopies(ctx, ...search))[0].identity)),
     launch: action(async (ctx, ...command) => (await ctx.daemon.start(...command)).pid),
     frozen: action(async (ctx) => (await ctx.daemon.adopt()).isFrozen),
     halt: action((ctx) => ctx.daemon.stop({ graceMs: 0 })),
@@ -462,4 +463,25 @@ test("a process lives until its last thread has exited", { skip: requires({ pyth
   assert.equal(await act("inspect", [threadsOf(pid).find((thread) => thread !== pid)]), null);
   assert.deepEqual([await act("terminate", [pid]), isGone(pid)], [null, true]);
   assert.equal(await act("terminate", [process.pid]), "generic");
+});
+
+// Last, because the host then marks this process, and so all that it starts.
+test("only a sole proven copy is adopted, and its stop ends its descendants", async () => {
+  const script = join(directory, "adopted");
+  writeFileSync(script, "#!/bin/sh\nsleep 300 &\necho $!\nwait\n", { mode: 0o755 });
+  const [first, second] = [await startByHand(script, []), await startByHand(script, [])];
+  const listener = await startByHand(process.execPath, ["-e", LISTEN]);
+  const address = { protocol: "tcp", host: "127.0.0.1", port: listener.printed };
+  assert.equal(await act("adopt", [process.execPath, ["absent.js"], [address]], "adopter"), "generic");
+  process.kill(listener.pid);
+  assert.equal(await act("adopt", [script, []], "adopter"), false);
+
+  await act("end", [script, []]);
+  assert.equal(await act("adopt", [script, []], "adopter"), true);
+  assert.deepEqual(await act("find", [script, []], "adopter"), [[second.pid, "instance", "command"]]);
+
+  // Its child is found by the mark alone.
+  process.kill(second.pid, "SIGKILL");
+  await act("halt", [], "adopter");
+  assert.deepEqual([first.pid, second.pid, second.printed].map(isGone), [true, true, true]);
 });
