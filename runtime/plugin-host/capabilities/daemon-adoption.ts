@@ -12,6 +12,7 @@ import { runTool } from "../../os/programs/run.ts";
 import { serviceUnitOf, withDescendants } from "./copies/family.ts";
 import type { Supervisor } from "./daemon-record.ts";
 
+/** At the shutdown of the machine, the stop of a unit may be ordered after that of this node. */
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 
 /** Undefined if it fails. */
@@ -48,14 +49,15 @@ export async function supervisorOf(
 }
 
 /**
- * Stops an adopted daemon with `stop`, and its unit with it. If a supervisor may still restart the daemon, it gets the
- * time for that, so that the agent's next search for copies finds the new process.
+ * Stops a daemon with `stop`, and the unit of an adopted one with it. A supervisor that may still restart the daemon
+ * gets the time for that, so that the agent's next search for copies finds the new process.
  */
-export async function stopAdopted(
-  { unit, hasParent }: Supervisor,
+export async function withSupervisor(
+  supervisor: Supervisor | undefined,
   stop: () => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
+  const { unit, hasParent } = supervisor ?? {};
   if (unit !== undefined) await systemctl(["stop", "--no-block", "--", unit], signal);
   await stop();
 

@@ -30,7 +30,7 @@ import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { AgentLog } from "./agent-log.ts";
-import { stopAdopted } from "./daemon-adoption.ts";
+import { withSupervisor } from "./daemon-adoption.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
 import {
@@ -460,10 +460,8 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     await appender.flush(instance);
     const record = await knownDaemon(instance, deps);
     if (record === undefined) return;
-    const { identity, supervisor } = record;
-    const stopProcesses = () => stopDaemon(identity, processesOf(record, instance, deps), options, signal, call);
-    if (identity.bootId === bootId())
-      await (supervisor === undefined ? stopProcesses() : stopAdopted(supervisor, stopProcesses, signal));
+    const stopProcesses = () => stopDaemon(record.identity, processesOf(record, instance, deps), options, signal, call);
+    if (record.identity.bootId === bootId()) await withSupervisor(record.supervisor, stopProcesses, signal);
     removeRecord(states.of(instance));
     freeTracking(record);
     exits.delete(instance);

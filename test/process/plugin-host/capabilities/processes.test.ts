@@ -465,11 +465,12 @@ test("a process lives until its last thread has exited", { skip: requires({ pyth
   assert.equal(await act("terminate", [process.pid]), "generic");
 });
 
-// Last, because the host then marks this process, and so all that it starts.
 test("only a sole proven copy is adopted, and its stop ends its descendants", async () => {
   const script = join(directory, "adopted");
   writeFileSync(script, "#!/bin/sh\nsleep 300 &\necho $!\nwait\n", { mode: 0o755 });
-  const [first, second] = [await startByHand(script, []), await startByHand(script, [])];
+  // Once the host has a daemon, this process has the node's mark, which its children would inherit.
+  const startUnmarked = () => startByHand("prlimit", ["--locks=unlimited", script]);
+  const [first, second] = [await startUnmarked(), await startUnmarked()];
   const listener = await startByHand(process.execPath, ["-e", LISTEN]);
   const address = { protocol: "tcp", host: "127.0.0.1", port: listener.printed };
   assert.equal(await act("adopt", [process.execPath, ["absent.js"], [address]], "adopter"), "generic");
