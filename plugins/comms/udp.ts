@@ -1,5 +1,5 @@
 // Unicast UDP transport with one or more links. Each node has one address per link and sends from it, so the source
-// address identifies peer and link. Datagrams from other addresses can only announce a new node list.
+// address identifies peer and link. Datagrams from other addresses can only announce a new node list or a crash.
 //
 // A link whose address is missing (a dead card, a late DHCP lease) is down until the address appears. One link is
 // enough to start.
@@ -161,7 +161,8 @@ function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: nu
     if (from !== undefined) sink.datagram(from, link, bytes);
     else sink.unknownSender?.(bytes);
 
-    if (from === undefined && shouldLog(++unknownSenders)) {
+    // A single datagram is normal: the notice of a peer's crash comes from an arbitrary port.
+    if (from === undefined && shouldLog(++unknownSenders) && unknownSenders > 1) {
       warn(
         `Datagrams come from ${address} port ${port}, which is not a configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. If this goes on, stop the sender, or correct the addresses in the configuration.`,
       );

@@ -104,7 +104,9 @@ export class Components {
     this.attributes = new Attributes({ self, nodes, runId });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs };
-    this.watchdogs = new Watchdogs({ ...own, nextLinkId: () => this.connections.nextLinkId() }, this.kernel.cib);
+    const nextLinkId = () => this.connections.nextLinkId();
+    const inheritsWatchdog = config.restart?.inheritsWatchdog;
+    this.watchdogs = new Watchdogs({ ...own, nextLinkId, inheritsWatchdog }, this.kernel.cib);
 
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);

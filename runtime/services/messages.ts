@@ -135,6 +135,13 @@ export interface UnseenLoss {
   readonly node: string;
 }
 
+/** The process of this incarnation has crashed, and its unit is about to restart it. */
+export interface CrashNotice {
+  readonly type: "crash-notice";
+  readonly node: NodeId;
+  readonly incarnation: Incarnation;
+}
+
 export type NodeInput =
   | Tick
   | OutagesFound
@@ -154,6 +161,7 @@ export type NodeInput =
   | PluginOutcome
   /** The response to `watch`: the incarnation is silent or alive. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
+  | CrashNotice
   | WatchdogReport
   | RosterHostInput
   | LinkInput

@@ -291,6 +291,9 @@ class ClusterNode implements NodeMachine {
       case "wall-clock":
         this.#setClock(input.epochMs, input.stalledMs);
         break;
+      case "crash-notice":
+        this.#router.post({ part: "controller", input });
+        break;
       case "attribute":
         this.#router.post({ part: "attributes", input: agentWrite({ ...input, dampeningMs: input.dampeningMs ?? 0 }) });
         break;

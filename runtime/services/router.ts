@@ -50,7 +50,7 @@ export class Router extends Components {
   /**
    * True if no earlier incarnation has left services running. The proof is the node's watchdog promise: the cluster's
    * record that the watchdog would reset this node. An incarnation that leaves services running either withdraws the
-   * promise or is reset. So if the promise still stands at the start, nothing was left.
+   * promise or leaves the watchdog armed. So if the promise stands and the watchdog is not armed, nothing was left.
    */
   readonly #startedEmpty: boolean;
   /** Incarnations that a fence device reported as off, but that are alive. Each stays here until it is notified. */
@@ -59,7 +59,7 @@ export class Router extends Components {
   constructor(config: NodeMachineConfig, initial: KernelInitial, deps: RouterDeps) {
     super(config, initial);
     this.#deps = deps;
-    this.#startedEmpty = this.watchdogs.isReliedOn;
+    this.#startedEmpty = this.watchdogs.isReliedOn && config.restart?.inheritsWatchdog !== true;
     for (const part of ["fencer", "attributes", "alerts", "connections"] as const) {
       this.post({ part, input: { type: "cib", cib: this.kernel.cib } });
     }

@@ -41,6 +41,8 @@ export class Process implements ProcessFacts {
   view: View | undefined;
   standing: QuorumState | undefined;
   cib: Element | undefined;
+  /** Whether its last established view was primary. */
+  wasPrimary = false;
   isAskedToStop = false;
   /** Crashes the process after this many more effects. */
   effectsUntilCrash: number | undefined;
@@ -55,6 +57,7 @@ export class Process implements ProcessFacts {
   #leaving = false;
   #isIdle = true;
   #readsSlot = false;
+  #hasOpenedWatchdog = false;
 
   constructor(environment: SimEnvironment, computer: SimMachine, incarnation: Incarnation, initial: KernelInitial) {
     this.#environment = environment;
@@ -234,7 +237,7 @@ export class Process implements ProcessFacts {
         this.mainThread.post(() => this.#main.input({ ...effect, type: "watchdog-word" }));
         return;
       case "gone":
-        this.#computer.watchdog?.disarm();
+        this.#disarm();
         this.#computer.processEnds(true, "left the cluster");
         return;
     }
@@ -332,6 +335,7 @@ export class Process implements ProcessFacts {
         return;
       case "standing":
         this.standing = effect.standing;
+        if (effect.standing.established) this.wasPrimary = effect.standing.primary;
         environment.observe({ seen: "standing", ...this.#actor, standing: effect.standing });
         this.#observeCommitted();
         return;
@@ -378,7 +382,7 @@ export class Process implements ProcessFacts {
   #exit({ code, text, withServices }: Extract<NodeEffect, { type: "exit" }>): void {
     this.#environment.note(this.#computer.name, `exit ${code}: ${text}`);
     if (withServices === true) this.#computer.agents.killed();
-    if (code === 0 && this.#isIdle) this.#computer.watchdog?.disarm();
+    if (code === 0 && this.#isIdle) this.#disarm();
     // During a leave, the network thread ends the process.
     if (!this.#leaving) this.#computer.processEnds(false, text);
   }
@@ -405,17 +409,23 @@ export class Process implements ProcessFacts {
     const { watchdog } = this.#computer;
     if (watchdog === undefined) return;
     if (terms === undefined) {
-      watchdog.disarm();
+      this.#disarm();
       return;
     }
     if (terms.disk !== undefined && !this.#readsSlot) {
       this.#readsSlot = true;
-      this.#environment.slots?.clear(this.#computer.name, this.incarnation);
+      if (terms.isInherited !== true) this.#environment.slots?.clear(this.#computer.name, this.incarnation);
       this.#readSlot();
     }
-    if (!watchdog.isArmed) watchdog.arm(timeoutMs);
+    // To open the device feeds it, also if an earlier process has armed it.
+    if (!watchdog.isArmed || !this.#hasOpenedWatchdog) watchdog.arm(timeoutMs);
+    this.#hasOpenedWatchdog = true;
     this.mainThread.post(() => this.#main.input({ type: "watchdog-device", device: { timeoutMs } }));
     this.#worker.input({ type: "watchdog", terms, timeoutMs });
+  }
+
+  #disarm(): void {
+    if (this.#hasOpenedWatchdog) this.#computer.watchdog?.disarm();
   }
 
   #callPlugin(effect: PluginCall): void {

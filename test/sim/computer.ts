@@ -7,8 +7,15 @@ import type { RestartReport } from "../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
 import type { ResourceIdentity } from "../../runtime/services/calls.ts";
+import { attributesToInherit } from "../../runtime/services/controller/maintenance/restarted.ts";
 import type { FencingMemory } from "../../runtime/services/fencer/memory.ts";
-import { logAfterCleanStop, logAfterStart, type RunLog, restartReportOf } from "../../runtime/services/run-log.ts";
+import {
+  logAfterCleanStop,
+  logAfterStart,
+  mayRejoinAfterCrash,
+  type RunLog,
+  restartReportOf,
+} from "../../runtime/services/run-log.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
@@ -30,6 +37,8 @@ import type { World } from "./world.ts";
 /** Mean time from power on to the start of Systole. */
 const BOOT_MS = 3_000;
 const RETRY_MS = 1_000;
+/** Mean time from a crash until the unit sends the notice. */
+const NOTICE_MS = 50;
 
 interface Restoring {
   readonly backup: LogSnapshot;
@@ -239,7 +248,8 @@ export class Computer implements NodeFacts {
   start(): void {
     if (this.staysStopped || this.settings.file === undefined) return;
     // Systole does not start on a machine that its watchdog is about to reset.
-    if (this.#power === "off" || this.#process !== undefined || this.watchdog.isArmed) return;
+    const awaitsReset = this.watchdog.isArmed && this.#runLog?.mayRejoin !== true;
+    if (this.#power === "off" || this.#process !== undefined || awaitsReset) return;
     if (this.#restoring !== undefined) {
       this.#goOnRestoring(this.#restoring);
       return;
@@ -266,7 +276,8 @@ export class Computer implements NodeFacts {
     if (dials.lacksStartRecords) return;
 
     this.#runLog = logAfterStart(this.#runLog, this.#incarnation, nowMs);
-    this.restart = restartReportOf(this.#runLog, !this.agents.endPrograms(), this.clock.epochMs(nowMs));
+    const report = restartReportOf(this.#runLog, !this.agents.endPrograms(), this.clock.epochMs(nowMs));
+    this.restart = { ...report, inheritsWatchdog: this.watchdog.isArmed };
     if (this.restart.hasPrograms || this.restart.loopEpochSeconds !== undefined)
       this.#world.observe({
         seen: "fence-cause",
@@ -280,8 +291,33 @@ export class Computer implements NodeFacts {
     const process = this.#process;
     if (process === undefined) return;
     this.#end(process, false, clean, why);
-    if (clean && this.#runLog !== undefined) this.#runLog = logAfterCleanStop(this.#runLog);
+    if (this.#runLog !== undefined)
+      this.#runLog = clean ? logAfterCleanStop(this.#runLog) : this.#logAtCrash(this.#runLog, process);
     this.startAfter(this.random.exponential(this.#world.dials.restartMs));
+  }
+
+  /** What the process has last written to its run log. */
+  #logAtCrash(log: RunLog, { cib, standing, wasPrimary, incarnation, isAskedToStop }: Process): RunLog {
+    if (this.settings.isLastRelease) return log;
+
+    const attributes = (cib && attributesToInherit(cib, this.id, incarnation)) ?? log.attributes ?? [];
+    const mayRejoin = mayRejoinAfterCrash({ ...log, mayRejoin: wasPrimary }, standing, isAskedToStop);
+    return { ...log, attributes, mayRejoin };
+  }
+
+  /** Kills the process. Its unit then sends the crash notice, unless that `isLost`. The network may lose it too. */
+  crash(why: string, isLost = false): void {
+    const incarnation = this.#process?.incarnation;
+    this.processEnds(false, why);
+
+    const { queue, network, members, dials } = this.#world;
+    if (incarnation === undefined || isLost || this.#runLog?.mayRejoin !== true || dials.rings !== undefined) return;
+    const sentMs = this.random.fork(`notice-${incarnation}`).exponential(NOTICE_MS);
+    for (const peer of members.filter((node) => node !== this && !node.settings.isLastRelease)) {
+      const transitMs = network.transitMs(this.id, peer.id);
+      const notice = { type: "crash-notice", node: this.id, incarnation } as const;
+      if (transitMs !== undefined) queue.after(sentMs + transitMs, () => peer.life?.input(notice));
+    }
   }
 
   #end(process: Process, powerLost: boolean, clean: boolean, why: string): void {

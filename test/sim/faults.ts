@@ -222,8 +222,7 @@ export class Faults {
     if (life === undefined) return undefined;
     switch (kind) {
       case "crash":
-        node.processEnds(false, "killed");
-        return node.name;
+        return this.#crash(node);
       case "crash-at-effect":
         life.effectsUntilCrash = this.#random.integer(0, 200);
         return `${node.name} in ${life.effectsUntilCrash} effects`;
@@ -237,10 +236,25 @@ export class Faults {
     }
   }
 
+  /** Mostly the unit sends its notice and restarts the process. But the notice may be lost, or promise too much. */
+  #crash(node: Computer): string {
+    const { queue, nowMs } = this.#world;
+    const random = this.#random.fork(`crash-${nowMs}`);
+    const sequel = random.pick(["restart", "restart", "restart", "lost notice", "power-loss", "isolation"] as const);
+    node.crash("killed", sequel === "lost notice");
+
+    if (sequel === "power-loss" || sequel === "isolation")
+      queue.after(random.exponential(1_000), () => {
+        const text = this.#active ? this.#do(sequel, node) : undefined;
+        if (text !== undefined) this.#world.note("", `fault ${sequel}: ${text}`);
+      });
+    return `${node.name}, then ${sequel}`;
+  }
+
   /** The services keep running. The status is lost, because it is in memory. */
   #crashAll(): string | undefined {
     const running = this.#world.nodes.filter(({ life }) => life !== undefined);
-    for (const node of running) node.processEnds(false, "killed with all others");
+    for (const node of running) node.crash("killed with all others");
     return running.length === 0 ? undefined : running.map(({ name }) => name).join(" ");
   }
 

@@ -19,6 +19,8 @@ export interface WatchdogTerms {
    * The number of the first terms since the device was last disarmed. A change of it voids earlier reads of the slot.
    */
   readonly firstNumber: number;
+  /** An earlier incarnation has armed the device, so a reset request for that one still applies. */
+  readonly isInherited?: boolean;
   /** The others count this node as off after this time. */
   readonly totalMs: number;
   /** The primary view of this node. Without one, nothing renews the lease. */

@@ -15,6 +15,9 @@ import { verdictOf } from "../history/verdict.ts";
  */
 export const RESTART = "systole-restart";
 
+/** The attribute of <node_state> in which a node reports that its watchdog has stayed armed since before its start. */
+export const INHERITED_WATCHDOG = "systole-inherited-watchdog";
+
 /** This many restarts without a clean stop within the period are a crash loop. */
 export const LOOP_RESTARTS = 3;
 export const LOOP_PERIOD_MS = 600_000;
@@ -28,6 +31,10 @@ export interface RestartReport {
   readonly hasPrograms?: boolean | undefined;
   /** When the node started, if that was in a crash loop. */
   readonly loopEpochSeconds?: number | undefined;
+  /** The transient attributes that the previous process has left, as names and values. */
+  readonly attributes?: readonly (readonly [string, string])[] | undefined;
+  /** The previous process has left the watchdog armed. */
+  readonly inheritsWatchdog?: boolean | undefined;
 }
 
 /**

@@ -15,6 +15,8 @@ export interface SbdMonitorOptions {
   readonly path: string;
   readonly node: string;
   readonly incarnation: Incarnation;
+  /** The watchdog has stayed armed since an earlier incarnation, so no request in the slot has been carried out. */
+  readonly isInherited?: boolean | undefined;
   /** Makes the calls on the disk. */
   readonly call: Call;
   readonly intervalMs?: number;
@@ -64,8 +66,8 @@ export class SbdMonitor {
   }
 
   async #watch(disk: SbdDisk, slot: number): Promise<void> {
-    const { node, incarnation, onReading } = this.#options;
-    if (!this.#hasRead) {
+    const { node, incarnation, isInherited, onReading } = this.#options;
+    if (!this.#hasRead && !isInherited) {
       // Before the first reading, clear a request that targets another incarnation. Any other number counts as earlier:
       // it may be higher if the clock is not set yet. After the first reading, the peers rely on this node to obey
       // every message.

@@ -1,8 +1,8 @@
 // Hardware watchdog: once armed, it resets the machine unless it is fed. The ioctls follow "The Linux Watchdog driver
 // API".
 //
-// A marker file exists while it is armed. A node that finds a marker of the current boot refuses to start: the machine
-// is about to be reset, and opening the device would prevent that.
+// A marker file exists while it is armed. A node that finds a marker of the current boot must not open the device,
+// which would prevent the reset. It refuses to start, unless it may take the watchdog over (../restarts.ts).
 
 import {
   closeSync,
@@ -63,6 +63,7 @@ export function armWatchdog(
   stateDirectory: string,
 ): ArmedWatchdog | Extract<WatchdogDevice, { readonly problem: string }> {
   const mark = join(stateDirectory, MARKER_FILE);
+  const wasArmed = isWatchdogArmed(stateDirectory);
   let descriptor: number | undefined;
   try {
     // A FIFO is a simulated watchdog (see `bootIdentity`), which has no ioctls.
@@ -73,7 +74,7 @@ export function armWatchdog(
     return armedWatchdog(descriptor, gotMs, mark);
   } catch (error) {
     if (descriptor !== undefined) disarm(descriptor);
-    rmSync(mark, { force: true });
+    if (descriptor !== undefined || !wasArmed) rmSync(mark, { force: true });
     return { problem: problemOf(device, error) };
   }
 }

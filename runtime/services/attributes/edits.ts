@@ -1,6 +1,6 @@
 // Reads and edits <transient_attributes> in the status section, with ids as Pacemaker's attribute manager forms them.
 
-import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { flatMap, memoize, NONE } from "../../kernel/objects.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../model/cib/status-section.ts";
@@ -31,11 +31,31 @@ export function attributeEdit(cib: Element, nodeId: string, name: string, value:
     return value === null ? { edit: "delete", path } : { edit: "set", path, attributes: { value } };
   }
   if (value === null) return undefined;
-  const set = `status-${nodeId}`;
-  // Replace invalid id characters with a dot, as Pacemaker does. Letters of all scripts stay, because two non-ASCII
-  // names of the same length would otherwise get the same id.
-  const id = `${set}-${name}`.replaceAll(/[^\p{L}\p{N}\p{M}_.-]/gu, ".");
-  return { edit: "set", path: pairPath(nodeId, set, id), attributes: { name, value } };
+  return { edit: "set", path: pairPath(nodeId, setId(nodeId), pairId(nodeId, name)), attributes: { name, value } };
+}
+
+/** The <transient_attributes> with these names and values. Undefined if there are none. */
+export function attributesElement(nodeId: string, all: readonly (readonly [string, string])[]): Element | undefined {
+  if (all.length === 0) return undefined;
+
+  // Two sets may have had the same name, but an id must be unique.
+  const byId = new Map(all.map(([name, value]) => [pairId(nodeId, name), { name, value }]));
+  const pairs = [...byId].map(([id, pair]) => element("nvpair", { id, ...pair }));
+  return element("transient_attributes", { id: nodeId }, [
+    element("instance_attributes", { id: setId(nodeId) }, pairs),
+  ]);
+}
+
+function setId(nodeId: string): string {
+  return `status-${nodeId}`;
+}
+
+/**
+ * Replaces invalid id characters with a dot, as Pacemaker does. Letters of all scripts stay, because two non-ASCII
+ * names of the same length would otherwise get the same id.
+ */
+function pairId(nodeId: string, name: string): string {
+  return `${setId(nodeId)}-${name}`.replaceAll(/[^\p{L}\p{N}\p{M}_.-]/gu, ".");
 }
 
 function pairPath(nodeId: string, set: string, pair: string): CibPath {

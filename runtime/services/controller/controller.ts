@@ -15,6 +15,7 @@ import { type Configuration, configurationAt } from "../../model/cib/configurati
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
+import { promiseOfNode } from "../../model/watchdog.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
@@ -51,6 +52,7 @@ import { handleReport } from "./remote/reports.ts";
 import { followResult } from "./remote/results.ts";
 import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
+import { crashEvent } from "./status/node-state-events.ts";
 import { isLeaving } from "./status/node-states.ts";
 import type { RecoveryLog } from "./status/recovery-log.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
@@ -230,6 +232,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#fences.stillAlive(input.node, input.incarnation);
         this.#planning.atOnce(`${nodeName(this.#config, input.node)} is not off`);
         break;
+      case "crash-notice":
+        if (this.#rejoinGrace.notice(input.node, input.incarnation))
+          this.#report(crashEvent(nodeName(this.#config, input.node)));
+        break;
       case "request":
         this.#request(input.from, input.request);
         break;
@@ -324,16 +330,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   // --- inputs ---
 
   #setQuorumState(quorumState: QuorumState): void {
+    const { self } = this.#config;
     const before = this.#quorumState;
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.setQuorumState(quorumState);
-    this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
+    const mayKeepServices = this.#options.fencingEnabled && promiseOfNode(this.#cib, `${self}`) === undefined;
+    this.#rejoinGrace.setQuorumState(quorumState, mayKeepServices, this.#nowMs);
     this.#recovery?.run((log) => log.standing(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
 
-    if (quorumState.coordinator !== this.#config.self) {
+    if (quorumState.coordinator !== self) {
       if (quorumState.established) this.#stepDown();
       return;
     }
@@ -381,6 +389,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const previous = this.#cib;
     this.#cib = cib;
     this.#incarnations.cib(cib);
+    this.#rejoinGrace.cibChanged(previous, cib);
 
     // While another node coordinates a primary view, its record about this node is the one that counts.
     const { self } = this.#config;
@@ -413,10 +422,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     if (ok && !this.#isActing()) this.#fences.keepUnrecorded(record);
     this.#fences.ended(record, ok, incarnation);
+    const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
+    if (target !== undefined) this.#rejoinGrace.fenced(target.id);
     this.#withContext((context) => {
       const before = context.writer.working;
       this.#fences.record(record, ok, context);
-      const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
       if (target !== undefined && context.incarnationOf(target.id) === undefined)
         this.#recovery?.run((log) => log.nodeLost(target, before, context));
       this.#engine.fences.ended(this.#engine.run, record, ok, context);

@@ -5,7 +5,7 @@ import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { AgentsWoken, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { AgentsWoken, CrashNotice, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
 import type { RemoteReport } from "../remote/messages.ts";
 
@@ -13,6 +13,7 @@ export type ControllerInput =
   | Tick
   | PlanResponse
   | AgentsWoken
+  | CrashNotice
   | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }

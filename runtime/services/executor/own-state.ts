@@ -14,10 +14,11 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { BOOT, formatBootMark } from "../../model/fencing/boots.ts";
-import { formatRestart, RESTART, type RestartReport } from "../../model/fencing/restarts.ts";
+import { formatRestart, INHERITED_WATCHDOG, RESTART, type RestartReport } from "../../model/fencing/restarts.ts";
 import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { compareText } from "../../model/values/text.ts";
+import { attributesElement } from "../attributes/edits.ts";
 import type { ResourceIdentity } from "../calls.ts";
 import { callIdOf, isActive } from "../controller/status/history.ts";
 import { INCARNATION } from "../controller/status/node-states.ts";
@@ -35,7 +36,10 @@ interface NodeIdentity {
   readonly version?: string | undefined;
 }
 
-/** The <node_state> that this node reports. It keeps the transient attributes only if they are of this incarnation. */
+/**
+ * The <node_state> that this node reports. Its transient attributes are those of this incarnation, and at first those
+ * that a crashed process has left.
+ */
 export function ownNodeState(
   cib: Element,
   lrm: Element,
@@ -44,7 +48,9 @@ export function ownNodeState(
   const id = `${self}`;
   const recorded = nodeState(cib, id);
   const isCurrent = recorded?.attributes[INCARNATION] === `${incarnation}`;
-  const attributes = isCurrent ? childNamed(recorded, "transient_attributes") : undefined;
+  const attributes = isCurrent
+    ? childNamed(recorded, "transient_attributes")
+    : attributesElement(id, restart?.attributes ?? []);
   const reported = {
     id,
     uname: name,
@@ -55,6 +61,7 @@ export function ownNodeState(
     [INCARNATION]: `${incarnation}`,
     ...(boot === undefined ? {} : { [BOOT]: formatBootMark({ incarnation, boot }) }),
     ...(restart === undefined ? {} : { [RESTART]: formatRestart(incarnation, restart) }),
+    ...(restart?.inheritsWatchdog === true ? { [INHERITED_WATCHDOG]: "true" } : {}),
     ...(version === undefined ? {} : { [RELEASE]: version }),
   };
   return element("node_state", reported, attributes === undefined ? [lrm] : [lrm, attributes]);

@@ -11,6 +11,8 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
+import { INHERITED_WATCHDOG } from "../../model/fencing/restarts.ts";
 import { sameText } from "../../model/values/text.ts";
 import { formatUnarmed, promiseOfNode, type WatchdogPromise } from "../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../calls.ts";
@@ -145,9 +147,12 @@ export class WatchdogFences {
     const { incarnation } = member;
     wait.incarnation ??= incarnation;
 
-    // A later incarnation ends the wait: once a watchdog is armed, no new incarnation starts before a reboot.
-    if (incarnation > wait.incarnation) wait.untilMs = nowMs;
-    else return [{ type: "reset", node: wait.node, incarnation }];
+    // A later incarnation proves the reset, unless it has taken over the armed watchdog of a crashed process.
+    const isHeir = nodeState(this.#cib, `${wait.node}`)?.attributes[INHERITED_WATCHDOG] !== undefined;
+    const wasReset = incarnation > wait.incarnation && !isHeir;
+    if (!wasReset) return [{ type: "reset", node: wait.node, incarnation }];
+
+    wait.untilMs = nowMs;
     return [];
   }
 

@@ -11,6 +11,9 @@
 // A node that loses the shared disk keeps its promise, because its lease from the other members still ends in time. But
 // it starts nothing before it has read its slot once, because that reading clears an old reset request.
 //
+// After a crash, the next process finds the watchdog armed. To open the device is to feed it, so that waits until the
+// node is in a primary view again, which restarts the others' wait. If that takes too long, the machine is reset.
+//
 // README.md has the terms and an example.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -56,6 +59,8 @@ export interface OwnWatchdogConfig {
   readonly runId: string;
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly detectionTimeoutMs: number;
+  /** The previous process has left the watchdog armed. */
+  readonly inheritsWatchdog?: boolean | undefined;
 }
 
 export type OwnWatchdogEffect =
@@ -360,7 +365,8 @@ export class OwnWatchdog {
    * disarmed only when the node should not promise, no promise may still stand, and no reset was requested.
    */
   #order(shouldPromise: boolean): WatchdogOrder | undefined {
-    if (this.#hasFailed) return undefined;
+    const awaitsReadmission = this.#config.inheritsWatchdog === true && this.#lastNumber === 0 && !this.#isPrimary;
+    if (this.#hasFailed || awaitsReadmission) return undefined;
     if (!shouldPromise && !this.isReliedOn && !this.#resetRequested) {
       if (this.#terms === undefined) return undefined;
       this.#terms = undefined;
@@ -389,9 +395,11 @@ export class OwnWatchdog {
     const isBusy = this.isReliedOn
       ? this.#isPrimary || !this.#isQuiet
       : shouldPromise && this.#isPrimary && this.#lease?.held === true;
+    const firstNumber = this.#terms?.firstNumber ?? this.#lastNumber + 1;
     return {
       number: this.#lastNumber + 1,
-      firstNumber: this.#terms?.firstNumber ?? this.#lastNumber + 1,
+      firstNumber,
+      ...(this.#config.inheritsWatchdog === true && firstNumber === 1 ? { isInherited: true } : {}),
       totalMs,
       ...(quorumState?.established === true && quorumState.quorate ? { view: quorumState.view.id } : {}),
       otherPartition: this.#otherPartition(),

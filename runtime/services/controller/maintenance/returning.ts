@@ -42,6 +42,13 @@ export function isInheritedAttribute(name: string): boolean {
   return !SHUTDOWN_ATTRIBUTES.has(name) && !isPerIncarnation;
 }
 
+/** The names and values of those <nvpair> elements that pass to the next incarnation. */
+export function inheritedAttributes(pairs: readonly Element[]): [string, string][] {
+  return pairs
+    .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
+    .filter(([name]) => isInheritedAttribute(name));
+}
+
 /** Keeps the record of each node that is leaving up to date, and removes that of one that stays or was fenced. */
 export function recordKeptStates({ primary, config, writer, incarnationOf }: ControllerContext): void {
   if (!primary) return;
@@ -64,9 +71,7 @@ export function recordKeptStates({ primary, config, writer, incarnationOf }: Con
 function keptStateText(cib: Element, id: string): string | undefined {
   const services = activeResources(cib, id);
   if (services.length === 0) return undefined;
-  const attributes = transientPairs(cib, id)
-    .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
-    .filter(([name]) => isInheritedAttribute(name));
+  const attributes = inheritedAttributes(transientPairs(cib, id));
   const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
   const leftovers = leftoversIn(nodeState(cib, id));
   const isInMaintenance = isTrue(transientAttribute(cib, id, "maintenance"));
@@ -94,7 +99,7 @@ export function restoreAttributes(context: ControllerContext): void {
     const incarnation = `${context.incarnationOf(node.id)}`;
     if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === incarnation) continue;
 
-    const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
+    const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(nodeState(cib, id));
     const valid = isValid ? kept.attributes.filter(([name]) => isInheritedAttribute(name)) : [];
     const missing = valid.filter(([name]) => transientAttribute(cib, id, name) === undefined);
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
@@ -105,9 +110,10 @@ export function restoreAttributes(context: ControllerContext): void {
   }
 }
 
-function hasHistory(cib: Element, id: string): boolean {
+/** Whether an agent has run on the node. */
+export function hasHistory(state: Element | undefined): boolean {
   // A shutdown lock has no operations.
-  return historiesOf(nodeState(cib, id)).some(({ children }) => children.length > 0);
+  return historiesOf(state).some(({ children }) => children.length > 0);
 }
 
 /**

@@ -5,6 +5,7 @@ import { RESTART_FAULTS, type Restart } from "../../../model/fencing/restarts.ts
 import type { UntimedEvent } from "../../node-events.ts";
 import type { ControllerContext } from "../effects.ts";
 import { formatRebootNeeded } from "../fencing/cut-off.ts";
+import { CRASH_GRACE_MS } from "../fencing/rejoin-grace.ts";
 import { formatLeft } from "../messages.ts";
 import { activeResources, unreadableResources } from "./history.ts";
 import type { ConfiguredNode, NodeStateUpdate } from "./node-states.ts";
@@ -31,6 +32,11 @@ export function nodeStateEvent(
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
   return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };
+}
+
+export function crashEvent(name: string): UntimedEvent {
+  const text = `The process of ${name} has crashed. The cluster waits up to ${CRASH_GRACE_MS / 1_000} s for its restart`;
+  return { kind: "view", code: "peer-crashed", text, severity: "warning", node: name };
 }
 
 /** The event for a member that is admitted and probed after a crash. */

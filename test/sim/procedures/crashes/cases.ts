@@ -10,7 +10,21 @@ const PARTS = {
   release: ["current", "old-first", "old-rest", "old"],
   action: ["idle", "move", "failed-stop", "loss"],
   victims: ["actor", "coordinator", "two", "all"],
-  fault: ["none", "late", "loop", "programs", "mute", "device", "partition", "power", "undo"],
+  fault: [
+    "none",
+    "late",
+    "loop",
+    "programs",
+    "mute",
+    "device",
+    "partition",
+    "power",
+    "undo",
+    "slow",
+    "unnoticed",
+    "dies",
+    "cut-off",
+  ],
 } as const;
 
 export type Crash = { readonly [Part in keyof typeof PARTS]: (typeof PARTS)[Part][number] } & {

@@ -25,6 +25,14 @@ const CASES = [
   "pair/storage/current/failed-stop/actor/device/7@3",
   "trio/watchdog/old-first/move/actor/none/4",
   "pair/sharedDisk/current/move/all/none/11",
+  "trio/power/current/idle/actor/slow/0",
+  "pair/power/current/idle/actor/slow/0",
+  "depleted/storage/current/idle/actor/slow/0",
+  "trio/watchdog/current/idle/actor/none/0",
+  "trio/power/current/move/actor/unnoticed/3",
+  "pair/power/current/idle/actor/dies/0",
+  "trio/watchdog/current/idle/actor/cut-off/0",
+  "pair/sharedDisk/current/idle/actor/cut-off/0",
 ];
 
 test("a sample of crashes keeps the rules, also beside nodes of the last release", { skip }, async () => {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { onlineEdits, standbyEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { neverRun } from "../../../../runtime/model/records/never-run.ts";
+import { CRASH_GRACE_MS } from "../../../../runtime/services/controller/fencing/rejoin-grace.ts";
 import { Random } from "../../../../runtime/sim/random.ts";
 import type { Computer } from "../../computer.ts";
 import { CLONE, singleResources } from "../../configuration.ts";
@@ -21,9 +22,23 @@ import { FenceRules } from "./rules.ts";
 
 /** Well below the detection timeout. */
 const RESTART_MS = 30;
+/** Well above it, so that only the crash notice prevents a fence. An armed watchdog fires earlier. */
+const SLOW_RESTART_MS = 4_000;
+/** After the grace that the notice gives. */
+const LATE_RESTART_MS = CRASH_GRACE_MS + SLOW_RESTART_MS;
+/** When the notice has arrived, and the process has not restarted. */
+const AFTER_NOTICE_MS = 900;
+const RESTART_DELAYS_MS: Partial<Record<Crash["fault"], number>> = {
+  slow: SLOW_RESTART_MS,
+  unnoticed: SLOW_RESTART_MS,
+  dies: SLOW_RESTART_MS,
+  "cut-off": 2 * AFTER_NOTICE_MS,
+  device: SLOW_RESTART_MS,
+  late: LATE_RESTART_MS,
+};
 /** Later than the probes of the next process, and sooner than the operation's timeout. */
 const LATE_EFFECT_MS = 6_000;
-/** Of a late restart, a partition, and an outage of the fence device. */
+/** Of a partition, and of an outage of the fence device. */
 const FAULT_MS = 8_000;
 /** Longer than any recovery, with the backoff of fences and the timeouts of agents. */
 const RECOVERY_MS = 150_000;
@@ -84,13 +99,11 @@ export class CrashPlay {
     if (victims === undefined) return false;
 
     this.#world.note("op", `crash of ${victims.map(({ name }) => name).join(", ")}, with ${this.#crash.fault}`);
-    const wasHealthy = this.#crash.action === "idle" && this.#crash.fault === "none";
     this.#stopped = undefined;
     this.#crashWithFault(victims);
     this.#wait(CALM_MS);
 
-    const isUndisturbed = wasHealthy && ["power", "storage"].includes(this.#crash.fencing);
-    if (isUndisturbed && this.#stopped !== undefined) throw new Violation("service-disturbed", this.#stopped);
+    if (this.#isHarmless() && this.#stopped !== undefined) throw new Violation("service-disturbed", this.#stopped);
 
     if (!this.#wait(RECOVERY_MS, () => this.#idle().length === 0 || !this.#mustRecover()))
       throw new Violation("service-stays-down", `nothing runs ${this.#idle().join(", ")}`);
@@ -212,20 +225,20 @@ export class CrashPlay {
     assert.ok(first !== undefined && bystander !== undefined);
     const restart = (node: Computer, delayMs: number) => {
       if (node.life === undefined) return;
-      node.processEnds(false, "killed");
+      // Without the notice, the fence is due while the device fails.
+      node.crash("killed", fault === "unnoticed" || fault === "device");
       node.startAfter(delayMs);
     };
 
     if (fault === "undo" && this.#standby !== undefined) this.#submit(onlineEdits, this.#standby);
     first.agents.hasHungPrograms = fault === "programs";
     first.agents.hasHungMonitors = fault === "mute";
-    for (const node of victims) restart(node, fault === "late" || fault === "device" ? FAULT_MS / 2 : RESTART_MS);
+    for (const node of victims) restart(node, RESTART_DELAYS_MS[fault] ?? RESTART_MS);
 
+    if (fault === "dies") world.queue.after(AFTER_NOTICE_MS, () => first.switchPower("off", "as a fault"));
+    if (fault === "cut-off") world.queue.after(AFTER_NOTICE_MS, () => this.#isolate(first, CALM_MS));
     if (fault === "power") bystander.switchPower("off", "as a fault");
-    if (fault === "partition") {
-      const others = world.members.filter((node) => node !== bystander).map(({ id }) => id);
-      world.queue.after(FAULT_MS, world.network.partition([[bystander.id], others]));
-    }
+    if (fault === "partition") this.#isolate(bystander, FAULT_MS);
     if (fault === "device") {
       world.devices.failing = true;
       world.queue.after(FAULT_MS, () => {
@@ -236,6 +249,21 @@ export class CrashPlay {
       this.#wait(this.#random.between(0, 1_500));
       restart(first, RESTART_MS);
     }
+  }
+
+  #isolate(node: Computer, durationMs: number): void {
+    const { members, queue, network } = this.#world;
+    const others = members.filter((other) => other !== node).map(({ id }) => id);
+    queue.after(durationMs, network.partition([[node.id], others]));
+  }
+
+  /** Whether the crash must stop no service. */
+  #isHarmless(): boolean {
+    const { action, fault, fencing, release } = this.#crash;
+    const hasWatchdog = !["power", "storage"].includes(fencing);
+    if (action !== "idle") return false;
+    if (fault === "none") return !hasWatchdog || release === "current";
+    return fault === "slow" && !hasWatchdog && release === "current";
   }
 
   /** The services that run nowhere. */
