@@ -7,6 +7,7 @@ import { layer, SCHEDULER, type Source, sources } from "./sources.ts";
 
 /** Files that may iterate over attribute sets without resolving the effective value, each with its reason. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
+  "runtime/services/controller/maintenance/restarted.ts": "copies transient attributes, which have no rules",
   "runtime/pacemaker-tools/resource/attributes.ts": "finds the pair to change, by its id or that of its set",
   "runtime/formats/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",

@@ -56,6 +56,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "node/diagnostics/foreign-cluster-manager.ts",
     "node/diagnostics/health-check.ts",
     "node/diagnostics/own-unit.ts",
+    "node/network/crash-notice.ts",
     "os/boot-id.ts",
     "os/clock.ts",
     "os/machine-identity.ts",

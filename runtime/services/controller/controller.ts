@@ -36,7 +36,7 @@ import { dropObsoleteSeries, noteStop } from "./fencing/fence-loops.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations } from "./fencing/incarnations.ts";
 import { RejoinGrace } from "./fencing/rejoin-grace.ts";
-import type { ControllerInput } from "./inputs.ts";
+import { type ControllerInput, INTERRUPTING } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { withDoubt } from "./maintenance/restarted.ts";
@@ -60,15 +60,6 @@ import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
-
-/** Inputs that invalidate a background plan. A new CIB is checked separately. */
-const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
-  "standing",
-  "fence-outcome",
-  "fence-dropped",
-  "still-alive",
-  "request",
-]);
 
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;

@@ -32,3 +32,12 @@ export type ControllerInput =
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request"; readonly from: NodeId; readonly request: ServiceRequest }
   | { readonly type: "wall-clock"; readonly epochMs: number };
+
+/** Inputs that invalidate a background plan. A new CIB is checked separately. */
+export const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
+  "standing",
+  "fence-outcome",
+  "fence-dropped",
+  "still-alive",
+  "request",
+]);

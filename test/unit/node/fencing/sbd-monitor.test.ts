@@ -20,7 +20,7 @@ function sendReset(target: { disk: string; node: string; incarnation: number }, 
 }
 
 /** Starts the monitor. Each of `readings` says whether a reset was requested. `reads` waits for two more readings. */
-function watching(t: TestContext, content: Buffer) {
+function watching(t: TestContext, content: Buffer, isInherited = false) {
   const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
   const path = join(directory, "disk");
   writeFileSync(path, content);
@@ -30,6 +30,7 @@ function watching(t: TestContext, content: Buffer) {
     path,
     node: "n5",
     incarnation: 2,
+    isInherited,
     call: callHere,
     intervalMs: 5,
     onReading: ({ isResetRequested }) => readings.push(isResetRequested),
@@ -74,6 +75,12 @@ test("when the slots are allocated differently, the node follows its own", async
   const { path, readings, reads } = watching(t, image(NODES));
   await reads();
   writeFileSync(path, image(NODES.toReversed(), "n5"), { flag: "r+" });
+  await reads();
+  assert.equal(readings.at(-1), true);
+});
+
+test("a process that has taken over an armed watchdog obeys the reset of its predecessor", async (t) => {
+  const { readings, reads } = watching(t, image(NODES, "n5"), true);
   await reads();
   assert.equal(readings.at(-1), true);
 });

@@ -10,6 +10,7 @@ import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
 import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/types.ts";
+import { INHERITED_WATCHDOG } from "../../../../runtime/model/fencing/restarts.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
 import {
   Watchdogs,
@@ -67,9 +68,12 @@ class Harness {
   readonly slots: string[] = [];
   readonly watchdogs: Watchdogs;
 
-  constructor(xml = cib(), quorum: Partial<QuorumConfig> = {}) {
+  constructor(xml = cib(), quorum: Partial<QuorumConfig> = {}, inheritsWatchdog = false) {
     const config = { self: 1, name: "n1", incarnation: 1, nodes: NODES, runId: "run", detectionTimeoutMs: 1_000 };
-    this.watchdogs = new Watchdogs({ ...config, quorum: () => ({ ...QUORUM, ...quorum }) }, parseXml(xml));
+    this.watchdogs = new Watchdogs(
+      { ...config, inheritsWatchdog, quorum: () => ({ ...QUORUM, ...quorum }) },
+      parseXml(xml),
+    );
   }
 
   give(input: WatchdogsInput): void {
@@ -220,6 +224,30 @@ test("A member is asked to let itself be reset, and is off when a later incarnat
   const members = view.members.map((member) => (member.id === 3 ? { ...member, incarnation: 2 } : member));
   harness.give({ type: "standing", standing: { ...rest, view: { ...view, members } } });
   assert.deepEqual([harness.outcomes, harness.resets], [[{ outcome: "done" }], [3]]);
+});
+
+test("A later incarnation that has taken over the armed watchdog is asked to reset too", () => {
+  const harness = new Harness(cib({ promised: [3] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.call("setPower", "off");
+
+  const status = `<status><node_state id="3" ${INHERITED_WATCHDOG}="true"/></status>`;
+  harness.give({ type: "cib", cib: parseXml(cib({ promised: [3] }).replace("<status/>", status)) });
+  const { view, ...rest } = quorumState(2, [1, 2, 3]);
+  const members = view.members.map((member) => (member.id === 3 ? { ...member, incarnation: 2 } : member));
+  harness.give({ type: "standing", standing: { ...rest, view: { ...view, members } } });
+  assert.deepEqual([harness.outcomes, harness.resets], [[], [3, 3]]);
+});
+
+test("After a crash, a node leaves its armed watchdog alone until it is in a primary view", () => {
+  const harness = new Harness(cib({ promised: [1] }), {}, true);
+  harness.give({ type: "standing", standing: quorumState(1, [1]) });
+  harness.give({ type: "standing", standing: quorumState(2, [1, 2, 3], { established: false }) });
+  harness.pass(TOTAL_MS);
+  assert.equal(harness.order?.type, undefined);
+
+  harness.give({ type: "standing", standing: quorumState(2, [1, 2, 3]) });
+  assert.deepEqual([harness.order?.terms?.idle, harness.order?.terms?.isInherited], [false, true]);
 });
 
 test("A node that is to be reset never feeds its watchdog again; a request for an earlier incarnation is ignored", () => {
