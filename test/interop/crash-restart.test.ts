@@ -8,30 +8,38 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, processesOf } from "../lab/cluster.ts";
 import { SYSTEMD, systemdMachines, UNIT } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
+import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const skip = requires(...SYSTEMD);
 
 /** A start that takes longer than the detection timeout, as on a slow machine. Only the notice can bridge it. */
 const SLOW_UNIT = UNIT.replace("[Service]\n", "[Service]\nExecStartPre=sleep 3\n");
 
+/** Long enough for that start, also on a busy machine. */
+const WATCHDOG_MS = 12_000;
+const BY_WATCHDOG = { fencing: "", options: { "stonith-watchdog-timeout": "60s" } };
+
 /** app runs only on a node with the transient attribute "link". */
 const NEEDS_LINK = `<rsc_location id="linked" rsc="app"><rule id="linked-rule" score="-INFINITY"><expression id="linked-is" attribute="link" operation="not_defined"/></rule></rsc_location>`;
 
 /** app runs on the coordinator, which is the `victim`. */
-async function begin(t: TestContext, nodes: number) {
+async function begin(t: TestContext, nodes: number, hasWatchdogs = false) {
   const machines = systemdMachines(() => SLOW_UNIT);
   const cluster = await Cluster.create(t, { nodes, networks: true, defaultTimeouts: true, machines });
-  for (const node of cluster.nodes) {
+  const watchdogs = hasWatchdogs ? cluster.nodes.map((node) => new FakeWatchdog(cluster, node, WATCHDOG_MS)) : [];
+  for (const watchdog of watchdogs) t.after(() => watchdog.close());
+  for (const [at, node] of cluster.nodes.entries()) {
     // A change of the key rewrites the file of each node.
     const keyFile = join(node.directory, "cluster.key");
     copyFileSync(join(cluster.directory, "cluster.key"), keyFile);
-    cluster.configure(node, { keyFile, quorum: { twoNode: nodes === 2 } });
+    cluster.configure(node, { keyFile, quorum: { twoNode: nodes === 2 }, ...watchdogs[at]?.config });
   }
   await cluster.startAll();
   const victim = cluster.node(cluster.status(cluster.node("n1"))?.coordinator ?? "");
   const peer = cluster.nodes.find((node) => node !== victim) ?? assert.fail();
 
-  await cluster.give(victim, configuration(cluster, { constraints: NEEDS_LINK }));
+  await cluster.give(victim, configuration(cluster, { constraints: NEEDS_LINK, ...(hasWatchdogs && BY_WATCHDOG) }));
+  if (hasWatchdogs) await waitForWatchdogs(cluster);
   await cluster.sh(victim, `systole attribute set ${victim.name} link up --transient`);
   await cluster.runs(peer, "app");
   const service = await processesOf(cluster, victim, "sleep");
@@ -54,7 +62,7 @@ async function begin(t: TestContext, nodes: number) {
       [],
     );
   };
-  return { cluster, victim, peer, crash, systemctl };
+  return { cluster, victim, peer, watchdogs, crash, systemctl };
 }
 
 test("a crash of the coordinator, and one of all nodes, fence nothing and restart nothing", { skip }, async (t) => {
@@ -81,4 +89,14 @@ test("one of two nodes survives a crash, and is fenced if it does not return", {
   systemctl(victim, "kill", "--kill-whom=main", "--signal=KILL");
   await cluster.event("the notice", since, { code: "peer-crashed", node: victim.name });
   await cluster.event("the fence", since, { code: "fenced", node: victim.name });
+});
+
+test("the next process takes over an armed watchdog", { skip }, async (t) => {
+  const { victim, watchdogs, crash } = await begin(t, 3, true);
+  await crash(victim);
+
+  const watchdog = watchdogs[victim.id - 1] ?? assert.fail();
+  const { feedings } = watchdog;
+  await eventually(() => watchdog.feedings > feedings, "the watchdog is fed again");
+  assert.equal(watchdog.resetMs, undefined);
 });
