@@ -15,6 +15,7 @@ import { type Configuration, configurationAt } from "../../model/cib/configurati
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
+import { promiseOfNode } from "../../model/watchdog.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
@@ -35,7 +36,7 @@ import { dropObsoleteSeries, noteStop } from "./fencing/fence-loops.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations } from "./fencing/incarnations.ts";
 import { RejoinGrace } from "./fencing/rejoin-grace.ts";
-import type { ControllerInput } from "./inputs.ts";
+import { type ControllerInput, INTERRUPTING } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { withDoubt } from "./maintenance/restarted.ts";
@@ -51,6 +52,7 @@ import { handleReport } from "./remote/reports.ts";
 import { followResult } from "./remote/results.ts";
 import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
+import { crashEvent } from "./status/node-state-events.ts";
 import { isLeaving } from "./status/node-states.ts";
 import type { RecoveryLog } from "./status/recovery-log.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
@@ -58,15 +60,6 @@ import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
-
-/** Inputs that invalidate a background plan. A new CIB is checked separately. */
-const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
-  "standing",
-  "fence-outcome",
-  "fence-dropped",
-  "still-alive",
-  "request",
-]);
 
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;
@@ -230,6 +223,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#fences.stillAlive(input.node, input.incarnation);
         this.#planning.atOnce(`${nodeName(this.#config, input.node)} is not off`);
         break;
+      case "crash-notice":
+        if (this.#rejoinGrace.notice(input.node, input.incarnation))
+          this.#report(crashEvent(nodeName(this.#config, input.node)));
+        break;
       case "request":
         this.#request(input.from, input.request);
         break;
@@ -324,16 +321,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   // --- inputs ---
 
   #setQuorumState(quorumState: QuorumState): void {
+    const { self } = this.#config;
     const before = this.#quorumState;
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.setQuorumState(quorumState);
-    this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
+    const mayKeepServices = this.#options.fencingEnabled && promiseOfNode(this.#cib, `${self}`) === undefined;
+    this.#rejoinGrace.setQuorumState(quorumState, mayKeepServices, this.#nowMs);
     this.#recovery?.run((log) => log.standing(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
 
-    if (quorumState.coordinator !== this.#config.self) {
+    if (quorumState.coordinator !== self) {
       if (quorumState.established) this.#stepDown();
       return;
     }
@@ -381,6 +380,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const previous = this.#cib;
     this.#cib = cib;
     this.#incarnations.cib(cib);
+    this.#rejoinGrace.cibChanged(previous, cib);
 
     // While another node coordinates a primary view, its record about this node is the one that counts.
     const { self } = this.#config;
@@ -413,10 +413,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     if (ok && !this.#isActing()) this.#fences.keepUnrecorded(record);
     this.#fences.ended(record, ok, incarnation);
+    const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
+    if (target !== undefined) this.#rejoinGrace.fenced(target.id);
     this.#withContext((context) => {
       const before = context.writer.working;
       this.#fences.record(record, ok, context);
-      const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
       if (target !== undefined && context.incarnationOf(target.id) === undefined)
         this.#recovery?.run((log) => log.nodeLost(target, before, context));
       this.#engine.fences.ended(this.#engine.run, record, ok, context);
