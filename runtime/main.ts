@@ -47,7 +47,6 @@ import {
 } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
 import { FencingMemoryFile } from "./node/fencing/memory-file.ts";
-import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { restoreRecords } from "./node/lost-records.ts";
 import { clusterView, createMachine, type NodeStart } from "./node/machine.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
@@ -58,7 +57,7 @@ import { Observers } from "./node/observers.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { Planner } from "./node/planner/planner.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
-import { logRun } from "./node/restarts.ts";
+import { Run } from "./node/restarts.ts";
 import { serveLogLevel } from "./node/rpc/log-level.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { openStore, STORE_DIRECTORY } from "./node/store/store.ts";
@@ -140,7 +139,6 @@ async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promis
   };
 
   try {
-    refuseBeforeReset(config.stateDirectory);
     const ticketFile = new TicketFile({
       ...config,
       warn: (text) => parts.log.write("error", text, { code: "tickets-unsaved" }),
@@ -288,6 +286,7 @@ async function openMachine(
 
   const bootMemory = restoreRecords(config, config.self.name, log);
   refuseUnstoppableServices(config);
+  const run = new Run(config, bootMemory, start.incarnation, hasPrograms);
   const fencingMemory = new FencingMemoryFile(config.stateDirectory, bootMemory);
   const planner = openPlanner(log, closers);
   const shared = openObservers(parts, closers);
@@ -297,9 +296,9 @@ async function openMachine(
     observers: machineObservers(shared.observers),
     startRecords,
     fencingMemory: fencingMemory.saved,
-    restart: logRun(bootMemory, start.incarnation, hasPrograms, ended),
+    restart: run.report,
   });
-  return { machine, store, bootMemory, fencingMemory, planner, ended, onEnd, ...shared };
+  return { machine, store, run, bootMemory, fencingMemory, planner, ended, onEnd, ...shared };
 }
 
 function openPlanner(log: Log, closers: Closers): Planner {
@@ -355,7 +354,7 @@ async function assemble(
   const { log, secrets } = parts;
 
   const opened = await openMachine(config, start, parts, closers, () => plugins.startRecords());
-  const { machine, store, bootMemory, fencingMemory, planner, observers, ended, onEnd, ...shared } = opened;
+  const { machine, store, run, bootMemory, fencingMemory, planner, observers, ended, onEnd, ...shared } = opened;
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -440,6 +439,7 @@ async function assemble(
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets, reporting }, hello));
   closers.push(watchPeers(host, network, losses), restartForOlderPeers(host), endIfCopy(host));
 
+  run.follow(host, network, ended);
   host.start();
   attachMachineChecks(served);
   closers.push(followVirtualIps(config, host, log), guardVirtualIps({ self, host, remotes, log }));

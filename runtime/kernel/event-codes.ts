@@ -20,6 +20,7 @@ export const EVENT_CODES = [
   "node-online",
   "node-restarted",
   "node-unclean",
+  "peer-crashed",
   "peer-disagrees",
   "peer-heard",
   "peer-left",

@@ -82,4 +82,6 @@ export const FEATURES = {
   fenceLoops: 9,
   /** `wasUnmanaged` in the order to clear a history. */
   resumedProbes: 9,
+  /** A coordinator waits for a node that has sent a crash notice, whose next process may take over the watchdog. */
+  crashGrace: 9,
 } as const;

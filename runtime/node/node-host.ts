@@ -440,6 +440,7 @@ export class NodeHost {
         this.#inbox.deliver(message.from, message.incarnation, message.bytes);
         break;
       case "roster":
+      case "crash-notice":
       case "watched":
       case "watchdog-word":
       case "watchdog-device":

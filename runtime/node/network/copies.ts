@@ -15,6 +15,7 @@ import type { Datagram } from "../../kernel/membership/datagram.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../../kernel/membership/view.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import type { CopyNotice } from "../../protocol/peer/roster-announcement.ts";
+import type { CrashNotice } from "../../services/messages.ts";
 import type { Decrypted } from "./encryption.ts";
 import type { FromNetwork } from "./worker-protocol.ts";
 
@@ -60,13 +61,17 @@ export class Copies {
     }
   }
 
-  /** Call for each datagram that goes to the membership. */
-  received(from: NodeId, { type, incarnation }: Pick<Datagram, "type" | "incarnation">, nowMs: number): void {
+  /** Call for each datagram that goes to the membership, and for each crash notice. */
+  received(
+    from: NodeId,
+    { type, incarnation }: Pick<Datagram | CrashNotice, "type" | "incarnation">,
+    nowMs: number,
+  ): void {
     const original = this.#originals.get(from);
     if (original?.member.incarnation !== incarnation) return;
 
     if (type === "heartbeat") original.heardMs = nowMs;
-    else if (type === "leave") this.#originals.delete(from);
+    else if (type === "leave" || type === "crash-notice") this.#originals.delete(from);
   }
 
   /** Whether a datagram of a peer's later incarnation must be dropped. If so, its sender is told. */

@@ -6,6 +6,7 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/memb
 import type { WorkerConfig, WorkerEffect, WorkerInput } from "../../kernel/membership-worker.ts";
 import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/types.ts";
 import type { PluginLogLine } from "../../plugin-host/contracts.ts";
+import type { CrashNotice } from "../../services/messages.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 import type { ClusterKeys } from "./encryption.ts";
@@ -60,6 +61,8 @@ export type ToNetwork =
   /** Drops the datagrams of the node's earlier incarnations, as if `incarnation` had been heard. */
   | { readonly type: "refuse-before"; readonly node: NodeId; readonly incarnation: Incarnation }
   | WatchdogOrder
+  /** Keeps the crash notice in this file. Without a path, deletes it. */
+  | { readonly type: "notice-file"; readonly path: string | undefined }
   | { readonly type: "report"; readonly id: number }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
   | ({ readonly type: "notify-removed" } & Omit<RemovalOrder, "order">)
@@ -104,6 +107,7 @@ export type FromNetwork =
   /** A peer's heartbeats are late. `addresses`: the IP addresses of this node's links. */
   | { readonly type: "late"; readonly addresses: readonly string[] }
   | WatchdogReport
+  | CrashNotice
   | { readonly type: "report"; readonly id: number; readonly report: TransportReport }
   | { readonly type: "log"; readonly line: PluginLogLine }
   | { readonly type: "bug"; readonly text: string };

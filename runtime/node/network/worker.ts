@@ -28,6 +28,7 @@ import { Outsiders } from "../config/outsiders.ts";
 import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
 import { COPY_MEMORY_MS, Copies } from "./copies.ts";
+import { CrashNoticeFile } from "./crash-notice.ts";
 import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { OlderPeers } from "./older-peers.ts";
@@ -74,6 +75,7 @@ class NetworkThread {
   #names: ReadonlyMap<number, string> = new Map();
   #numbers: ReadonlyMap<string, number> = new Map();
   readonly #unknownSenders: UnknownSenders;
+  readonly #crashNotice: CrashNoticeFile;
   readonly #machine: WorkerMachine;
   readonly #driver: Driver<WorkerInput, WorkerEffect>;
   /** The removed nodes. The transport still reaches them, but the membership does not know them. */
@@ -131,6 +133,9 @@ class NetworkThread {
       holdsBack: (sender) => this.#copies.holdsBack(sender, nowMs()),
     });
     this.#unknownSenders = new UnknownSenders(this.#cipher);
+    this.#crashNotice = new CrashNoticeFile(this.#cipher, (text) =>
+      post({ type: "log", line: { level: "warn", text } }),
+    );
     this.#setNodes(self, peers);
 
     const datagramBytes = Math.min(routes.provides.maxBytes, DATAGRAM_BYTES);
@@ -191,6 +196,7 @@ class NetworkThread {
     this.#setNodes(self, all);
     this.#removed = new Set(removed.map((peer) => peer.number));
     this.#counters.setPeers(peers);
+    this.#crashNotice.renew(all);
     this.#cipher.setPeers(all.map((peer) => peer.number));
     this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
   }
@@ -242,6 +248,11 @@ class NetworkThread {
   receiveUnknown(encrypted: Uint8Array): void {
     const announced = this.#unknownSenders.read(encrypted, nowMs());
     if (announced !== undefined) this.#outsiders.receive(announced.sender, announced.piece);
+
+    const notice = announced === undefined ? this.#unknownSenders.readCrashNotice(encrypted, nowMs()) : undefined;
+    if (notice === undefined) return;
+    this.#copies.received(notice.node, notice, nowMs());
+    post(notice);
   }
 
   #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
@@ -282,6 +293,9 @@ class NetworkThread {
         break;
       case "watchdog":
         this.#configureWatchdog(message);
+        break;
+      case "notice-file":
+        this.#crashNotice.keepAt(message.path, this.#peers);
         break;
       case "report":
         post({ type: "report", id: message.id, report: this.#report() });
@@ -331,11 +345,11 @@ class NetworkThread {
       if ("problem" in armed) return;
       this.#watchdog = armed;
     }
-    this.#monitorSbd(terms.disk);
+    this.#monitorSbd(terms.disk, terms.isInherited);
     this.#driver.input({ type: "watchdog", terms, timeoutMs: this.#watchdog.timeoutMs });
   }
 
-  #monitorSbd(path: string | undefined): void {
+  #monitorSbd(path: string | undefined, isInherited = false): void {
     if (path === this.#sbd?.path) return;
     this.#sbd?.stop();
     this.#sbd =
@@ -345,6 +359,7 @@ class NetworkThread {
             path,
             node: start.self.id,
             incarnation: start.incarnation,
+            isInherited,
             call: this.#fileHelper,
             onReading: (reading) => this.#driver.input({ type: "slot", ...reading }),
             onProblem: (text) => post({ type: "note", code: "shared-disk", text }),
