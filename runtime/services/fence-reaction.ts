@@ -12,10 +12,13 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { EXIT } from "../kernel/error-codes.ts";
+import { earliest } from "../kernel/machine.ts";
 import { type Moment, momentAt } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { parseIntervalMs } from "../model/values/duration.ts";
 import type { DeviceOutcome } from "./calls.ts";
 import { isCutOffOnBoot } from "./controller/fencing/cut-off.ts";
+import { deviceTimeoutMs } from "./fencer/devices.ts";
 import { type FencingMemory, NO_MEMORY } from "./fencer/memory.ts";
 import { formatOwnCutOff, inheritedMemory, Registrations } from "./fencer/registrations.ts";
 import { areStorageDevices, unfencingTasks } from "./fencer/storage-fencing.ts";
@@ -40,7 +43,7 @@ export interface FenceReactionDeps {
   readonly respond: (id: number, outcome: DeviceOutcome) => void;
 }
 
-type ReactionRouter = Pick<Router, "kernel" | "executor" | "fencer" | "post">;
+type ReactionRouter = Pick<Router, "kernel" | "executor" | "fencer" | "post" | "nextCallId">;
 
 export class FenceReaction {
   readonly registrations: Registrations;
@@ -64,6 +67,9 @@ export class FenceReaction {
       memory: () => this.#memory ?? NO_MEMORY,
       save: (memory) => this.#save(memory),
       history: () => router.fencer.history,
+      cutOffTimeoutMs: () => this.#cutOffTimeoutMs,
+      isFencingEnabled: () => this.#properties.fencingEnabled,
+      nextCallId: () => router.nextCallId(),
       call: (call) => deps.emit({ type: "plugin-call", kind: "fence-device", call }),
       // True: the node was cut off from its storage, and not read as powered off.
       onCutOff: (why) => this.#begin(why, true),
@@ -76,7 +82,7 @@ export class FenceReaction {
   }
 
   deadlineMs(): number | undefined {
-    return this.isEnding ? this.#stops?.deadlineMs() : this.#waitsUntilMs;
+    return this.isEnding ? this.#stops?.deadlineMs() : earliest(this.#waitsUntilMs, this.registrations.deadlineMs);
   }
 
   /** Acts on what an earlier process has left. Call it in the first step. */
@@ -150,6 +156,7 @@ export class FenceReaction {
   #follow(nowMs: number): void {
     const { name } = this.#deps;
     const { cib, standing } = this.#router.kernel;
+    this.registrations.reread(nowMs);
     const isWaitOver = nowMs >= (this.#waitsUntilMs ?? Number.POSITIVE_INFINITY);
     if (isWaitOver) {
       this.#waitsUntilMs = undefined;
@@ -187,6 +194,14 @@ export class FenceReaction {
   get #isMarked(): boolean {
     const { self, incarnation, boot = "" } = this.#config;
     return isCutOffOnBoot(this.#router.kernel.cib, self, incarnation, boot);
+  }
+
+  get #cutOffTimeoutMs(): number {
+    const defaultMs = parseIntervalMs(this.#properties.fencingTimeout);
+    const tasks = unfencingTasks(this.#router.kernel.cib, this.#deps.name, this.#moment);
+    const actions = ["off", "reboot"] as const;
+    const timeouts = tasks.flatMap(({ device }) => actions.map((action) => deviceTimeoutMs(device, action, defaultMs)));
+    return Math.max(defaultMs, ...timeouts);
   }
 
   get #moment(): Moment {

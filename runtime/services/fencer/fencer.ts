@@ -100,7 +100,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first = this.#powerOns.deadlineMs(this.#nowMs);
+    let first = earliest(this.#powerOns.deadlineMs(this.#nowMs), this.#lateCutOffs.deadlineMs);
     for (const fence of [...this.#fences.values(), ...this.#lateCutOffs.all])
       first = earliest(first, fence.wakeMs, fence.switching?.deadlineMs());
     return first;
@@ -112,7 +112,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#handle(input);
     for (const { switching } of this.#users) if (switching?.result === undefined) switching?.wake(nowMs);
     this.#advance();
-    this.#peers.publish([...this.#fences.values()], this.#powerOns, nowMs);
+    this.#peers.publish([...this.#fences.values()], this.#lateCutOffs.all, this.#powerOns, nowMs);
     return this.#effects;
   }
 
@@ -135,6 +135,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         break;
       case "established":
         this.#isPrimary = input.primary;
+        this.#lateCutOffs.inherit(this.#peers.abandonedCutOffs(input));
         for (const powerOn of this.#peers.established(input, this.#records.all, nowMs)) this.#powerOns.add(powerOn);
         break;
       case "fence-records":
@@ -193,7 +194,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   #advance(): void {
     do {
       this.#powerOns.collect();
-      this.#lateCutOffs.collect();
+      this.#lateCutOffs.collect(this.#nowMs);
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
         if (!this.#isPrimary && fence.want === "on" && isStorageLevel(levelOf(fence))) this.#refuseUnfencing(fence);

@@ -1,6 +1,6 @@
 // Shares the coordinator's fence history and pending fences with the members, so that they keep their monitors off busy
-// devices, know the cause of a fence, and can finish a reboot after a takeover. A power-on is the second half of a
-// reboot (power-ons.ts).
+// devices, know the cause of a fence, and after a takeover can finish a reboot or wait for a cut-off. A power-on is
+// the second half of a reboot (power-ons.ts).
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
@@ -8,6 +8,7 @@ import type { Callers } from "./callers.ts";
 import type { Established, FencerEffect } from "./contract.ts";
 import { deviceOn, type FenceDevice, targetName } from "./devices.ts";
 import { announcementOf, type Fence } from "./fence.ts";
+import type { InheritedCutOff } from "./late-cut-offs.ts";
 import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./types.ts";
 
@@ -55,6 +56,14 @@ export class FencerPeers {
 
   get isCoordinator(): boolean {
     return this.#isCoordinator;
+  }
+
+  /** The cut-offs that a former coordinator has reported as under way. Call it before `established`. */
+  abandonedCutOffs({ coordinator }: Established): InheritedCutOff[] {
+    const { from, report, atMs } = this.#received;
+    return report.uses
+      .filter(({ device }) => coordinator !== from && this.#device(device)?.cutsOff === true)
+      .map(({ target, forMs }) => ({ target, endsMs: atMs + forMs }));
   }
 
   /**
@@ -122,9 +131,11 @@ export class FencerPeers {
    * Tells the members what is under way, and the plugin host which devices are in use. Call it after each step. Only
    * changes are reported.
    */
-  publish(fences: readonly Fence[], powerOns: PowerOns, nowMs: number): void {
-    const uses = [...fences, ...powerOns.all].flatMap(({ target, switching }) => {
+  publish(fences: readonly Fence[], lateCutOffs: readonly Fence[], powerOns: PowerOns, nowMs: number): void {
+    const uses = [...fences, ...lateCutOffs, ...powerOns.all].flatMap(({ target, switching }) => {
       if (switching === undefined || switching.order.device.type === WATCHDOG) return [];
+      // The next coordinator would take an unfencing for a cut-off.
+      if (switching.order.device.cutsOff && switching.order.want === "on") return [];
       return [{ target, device: switching.order.device.id, forMs: Math.max(0, switching.endsMs - nowMs) }];
     });
     const causes = fences.filter(({ want }) => want === "off").map(announcementOf);

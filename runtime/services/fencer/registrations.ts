@@ -5,6 +5,9 @@
 // before it committed the cut-off mark, or may have had no quorum. So before each unfencing but the first, the node
 // asks the device whether its key is still registered.
 //
+// A cut-off that no member remembers may also land after an unfencing (late-cut-offs.ts has those that one does). So the
+// node rereads its key for as long as a cut-off may take.
+//
 // The memory is what the node saves of its keys and its cut-off for one boot (memory.ts). See "Storage fencing" in
 // README.md.
 
@@ -17,12 +20,19 @@ import { type FencingMemory, NO_MEMORY, type StorageKey } from "./memory.ts";
 import { areStorageDevices, unfencingTasks } from "./storage-fencing.ts";
 import type { FenceRecord } from "./types.ts";
 
+/** A node that has lost its key fails to write for at most this long before its services are recovered. */
+const REREAD_MS = 5_000;
+
 export interface RegistrationsDeps {
   readonly name: string;
   readonly memory: () => FencingMemory;
   readonly save: (memory: FencingMemory) => void;
   readonly history: () => readonly FenceRecord[];
   readonly epochMs: () => number;
+  /** How long a cut-off of this node may take. */
+  readonly cutOffTimeoutMs: () => number;
+  readonly isFencingEnabled: () => boolean;
+  readonly nextCallId: () => number;
   /** Calls the device. Its outcome comes back to `outcome`. */
   readonly call: (call: DeviceCall) => void;
   /** Answers the fencer that has requested a call. */
@@ -50,9 +60,31 @@ export class Registrations {
   readonly #readBacks = new Map<number, StorageKey>();
   /** The key of the last unfencing, by device id. */
   readonly #requested = new Map<string, StorageKey>();
+  /** The readings that follow an unfencing, by call id. */
+  readonly #rereads = new Map<number, StorageKey>();
+  #nextReread: { readonly atMs: number; readonly untilMs: number } | undefined;
 
   constructor(deps: RegistrationsDeps) {
     this.#deps = deps;
+  }
+
+  /** When `reread` is due. */
+  get deadlineMs(): number | undefined {
+    return this.#rereads.size === 0 ? this.#nextReread?.atMs : undefined;
+  }
+
+  /** Reads the registered keys again, if that is due. */
+  reread(nowMs: number): void {
+    const { memory, nextCallId, call, cutOffTimeoutMs } = this.#deps;
+    if (this.#nextReread === undefined || nowMs < (this.deadlineMs ?? Number.POSITIVE_INFINITY)) return;
+
+    const { untilMs } = this.#nextReread;
+    this.#nextReread = nowMs < untilMs ? { atMs: nowMs + REREAD_MS, untilMs } : undefined;
+    for (const { key } of memory().registrations) {
+      const id = nextCallId();
+      this.#rereads.set(id, key);
+      call({ id, ...key, verb: "power", timeoutMs: cutOffTimeoutMs() });
+    }
   }
 
   /** Performs a call that a fencer has requested, unless it would undo a cut-off. */
@@ -81,10 +113,27 @@ export class Registrations {
       return;
     }
 
+    const reread = this.#rereads.get(id);
+    if (reread !== undefined) {
+      this.#rereads.delete(id);
+      if (reads(outcome, "off")) this.#onLostKey(reread);
+      return;
+    }
+
     const key = this.#readBacks.get(id);
     this.#readBacks.delete(id);
-    if (key !== undefined && reads(outcome, "on")) this.#remember(key);
+    if (key !== undefined && reads(outcome, "on")) {
+      this.#remember(key);
+      this.#nextReread = { atMs: nowMs + REREAD_MS, untilMs: nowMs + this.#deps.cutOffTimeoutMs() };
+    }
     this.#deps.respond(id, outcome);
+  }
+
+  /** A key that the node has replaced or forgotten since the reading began proves nothing. */
+  #onLostKey(key: StorageKey): void {
+    const { name, memory, isFencingEnabled, onCutOff } = this.#deps;
+    const isCurrent = memory().registrations.some((known) => known.key === key && known.next === undefined);
+    if (isCurrent && isFencingEnabled()) onCutOff(formatOwnCutOff(key.device.id, name));
   }
 
   /**

@@ -10,6 +10,9 @@ import { EXIT } from "../../../runtime/kernel/error-codes.ts";
 import { CONFIRMATION_WAIT_MS } from "../../../runtime/services/fence-reaction.ts";
 import { ALL, deletion, SETTLE_MS, StorageCluster } from "./storage-cluster.ts";
 
+/** The default of stonith-timeout. */
+const FENCE_TIMEOUT_MS = 60_000;
+
 /** The calls of n2 about its own key, each with its disks. */
 function callsOf({ ownCalls }: StorageCluster): string[] {
   return ownCalls.map(({ want = "status", device }) => `${want} ${device.parameters["devices"]}`);
@@ -113,6 +116,50 @@ test("a cut-off that lands after the reboot of its target does not remove the ne
   );
   assert.deepEqual(cluster.where("web"), ["n2"]);
   assert.ok(cluster.letIn.has("n2") && !cluster.isMarked);
+});
+
+/** n2 is dead, and the "off" that n1 has sent is still on its way. */
+function withLateCutOff(): StorageCluster {
+  const cluster = new StorageCluster();
+  cluster.offLagMs = 5 * SETTLE_MS;
+  cluster.kill(2);
+  cluster.settle([1, 3]);
+  cluster.offLagMs = undefined;
+  return cluster;
+}
+
+for (const moment of ["before", "after"]) {
+  test(`the next coordinator waits for a late cut-off too, if it takes over ${moment} the reboot`, () => {
+    const cluster = withLateCutOff();
+    cluster.boot(2);
+    if (moment === "after") cluster.settle(ALL);
+
+    cluster.kill(1);
+    cluster.settle([2, 3]);
+    cluster.run(FENCE_TIMEOUT_MS);
+    assert.ok(cluster.whenDone({ action: "cut-off", node: "n2" }));
+    assert.deepEqual([cluster.where("web"), cluster.letIn.has("n2"), cluster.isMarked], [["n2"], true, false]);
+  });
+}
+
+test("a node notices a late cut-off that no member remembers, and the others recover its services", () => {
+  const cluster = withLateCutOff();
+  cluster.kill(1);
+  cluster.kill(3);
+  for (const id of ALL) cluster.boot(id);
+  cluster.settle(ALL);
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+
+  cluster.run(FENCE_TIMEOUT_MS, () => !cluster.node(2).up);
+  assertEndsUnregistered(cluster);
+});
+
+test("a node stops reading its key when no cut-off can be under way any more", () => {
+  const cluster = new StorageCluster();
+  cluster.run(2 * FENCE_TIMEOUT_MS);
+  cluster.ownCalls.length = 0;
+  cluster.run(2 * FENCE_TIMEOUT_MS);
+  assert.deepEqual(callsOf(cluster), []);
 });
 
 test("a confirmation does not excuse a later loss of the key", () => {

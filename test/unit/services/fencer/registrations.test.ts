@@ -26,6 +26,9 @@ function unfencing(memory: FencingMemory = { ...NO_MEMORY, registrations: [{ key
     },
     history: () => [],
     epochMs: () => 1,
+    cutOffTimeoutMs: () => 60_000,
+    isFencingEnabled: () => true,
+    nextCallId: () => ID + 1,
     call: ({ want = "status", target }: DeviceCall) => seen.steps.push(`${want} ${target}`),
     respond: (_, { outcome }) => seen.steps.push(outcome),
     onCutOff: () => seen.steps.push("cut off"),
@@ -59,4 +62,21 @@ test("an unfencing that is aborted during the reading registers nothing", () => 
   const { registrations, answer } = unfencing();
   registrations.abort(ID);
   assert.deepEqual(answer(ON).steps, ["status a1", "timeout"]);
+});
+
+test("a reading after the unfencing counts only for the present key", () => {
+  for (const isReplaced of [false, true]) {
+    const { registrations, answer } = unfencing(NO_MEMORY);
+    answer({ outcome: "done" });
+    registrations.request({ id: ID, device, verb: "power", target: "a2", timeoutMs: 1_000 }, 1);
+    answer(ON);
+    registrations.reread(registrations.deadlineMs ?? 0);
+
+    if (isReplaced) {
+      registrations.request({ id: ID, device, verb: "setPower", want: "on", target: "a3", timeoutMs: 1_000 }, 0);
+      answer(ON);
+    }
+    registrations.outcome(ID + 1, OFF, 1);
+    assert.equal(answer().steps.includes("cut off"), !isReplaced);
+  }
 });
