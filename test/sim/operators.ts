@@ -224,8 +224,12 @@ export class Operators {
   request(node: Computer, request: (id: string) => CoordinatorRequest, done?: (outcome: RequestOutcome) => void): void {
     const id = `request-${this.#next}`;
     this.#next += 1;
-    if (done !== undefined) this.#requests.set(id, done);
+    if (done !== undefined) this.expectAnswer(id, done);
     node.life?.input({ type: "request", request: request(id) });
+  }
+
+  expectAnswer(requestId: string, done: (outcome: RequestOutcome) => void): void {
+    this.#requests.set(requestId, done);
   }
 
   requestAnswered(requestId: string, outcome: RequestOutcome): void {

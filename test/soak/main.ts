@@ -166,6 +166,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--only PATTERN] [--every N] [--seed N] [--trace]",
     run: async (options) => (await import("../sim/remote/drills/drills.ts")).drills(options),
   },
+  hand: {
+    options: "[--workers N] [--seed FIRST] [--seeds N] [--last-release] [--replay SEED]",
+    run: async (options) => (await import("../sim/procedures/hand/hand.ts")).hand(options),
+  },
   procedures: {
     options:
       "[--workers N] [--only PATTERN] [--one-target] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
@@ -179,7 +183,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (!["crashes", "drills", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
+} else if (!["crashes", "drills", "hand", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {
