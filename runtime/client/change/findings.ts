@@ -18,9 +18,9 @@ import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import { attributeEdit } from "../../services/attributes/edits.ts";
 import { type Uncertain, uncertainFacts } from "../../services/controller/maintenance/resumed.ts";
 import { historyPath } from "../../services/controller/status/history.ts";
-
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { currentDigests, readCluster } from "../../services/scheduler/read.ts";
+import { releasedWaitEdits } from "./released-waits.ts";
 
 /** Three times the default timeout of a monitor. */
 const PROBE_TIMEOUT_MS = 60_000;
@@ -32,7 +32,7 @@ const DIGESTS = ["op-digest", "op-force-restart", "op-restart-digest", "op-secur
 export type Ask = (node: string, question: PeerAgentRequest) => Promise<ApiResult<"agent-request">>;
 
 export interface Findings {
-  /** The CIB with the results in its status. */
+  /** The CIB with the results in its status, and without the waits for the maintenance. */
   readonly cib: Element;
   /** Clauses that name what could not be probed. Its recorded state stands in. */
   readonly gaps: readonly string[];
@@ -48,7 +48,8 @@ interface Probed extends Uncertain {
 /** `after`: the CIB after the change. `resumed`: the result of `resumedScope`. */
 export async function findingsIn(after: Element, resumed: readonly string[], ask: Ask): Promise<Findings> {
   const options = scheduleOptionsAt(Date.now());
-  const cluster = readCluster(after, options);
+  const released = edited(after, releasedWaitEdits(after));
+  const cluster = readCluster(released, options);
   const uncertain = uncertainFacts(cluster, resumed);
   const limit = concurrencyLimit(CONCURRENT_PROBES);
   const gaps: string[] = [];
@@ -68,24 +69,31 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
   };
 
   const probed = (await Promise.all(uncertain.map((one) => limit(() => probe(one))))).flat();
-  const edits = [
-    ...probed.flatMap((one) => probeEdits(cluster, one)),
-    ...[...groupBy(probed, ({ instance }) => instance.primitive).values()].flatMap((copies) =>
+  const repeated = probed.filter(({ probe }) => probe !== "none");
+  const cib = edited(released, [
+    ...repeated.flatMap((one) => probeEdits(cluster, one)),
+    ...[...groupBy(repeated, ({ instance }) => instance.primitive).values()].flatMap((copies) =>
       scoreEdits(after, copies),
     ),
-  ];
-  const found = applyEdits(after, edits);
-  if (!found.ok) throw refused(found.code, found.reason);
+  ]);
 
+  // What runs twice depends on all results, whatever stays on record.
+  const seen = probed.flatMap((one) => probeEdits(cluster, { ...one, probe: "replaces" }));
   const ids = new Set(uncertain.map(({ instance }) => instance.primitive.id));
-  return { cib: found.cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(found.cib, options), ids) };
+  return { cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(edited(released, seen), options), ids) };
+}
+
+function edited(cib: Element, edits: readonly CibEdit[]): Element {
+  const result = applyEdits(cib, edits);
+  if (!result.ok) throw refused(result.code, result.reason);
+  return result.cib;
 }
 
 /**
- * Replaces a history by the result of a probe. A service that the cluster has started keeps the parameters of that
+ * Records the result of a probe in a history. A service that the cluster has started keeps the parameters of that
  * start, and any other gets the configured ones.
  */
-function probeEdits({ definitions }: Cluster, { instance, fact, result }: Probed): CibEdit[] {
+function probeEdits({ definitions }: Cluster, { instance, fact, probe, result }: Probed): CibEdit[] {
   const { history, historyId: resource, node, role } = fact;
   const last = history?.children.find(isLastOperation);
   if (history === undefined || last === undefined) return [];
@@ -102,7 +110,7 @@ function probeEdits({ definitions }: Cluster, { instance, fact, result }: Probed
     exitReason: "",
     node: node.name,
   };
-  const probed = withResult(withChildren(history, []), ran, scheduleOptionsAt(Date.now()));
+  const probed = withResult(probe === "adds" ? history : withChildren(history, []), ran, scheduleOptionsAt(Date.now()));
   const element = withChildren(
     probed,
     probed.children.map((entry) => withAttributes(entry, digests)),

@@ -24,6 +24,12 @@ export const PROGRESS = "systole-progress";
  */
 export const RETRY = "systole-retry";
 
+/**
+ * The attribute of the last operation with which the coordinator has a resource probed again, while its failure stays
+ * on record. The result of the probe replaces the entry.
+ */
+export const REPROBE = "systole-reprobe";
+
 /** Begins the reason of a result for which the agent did not run, although its service may. */
 export const UNCALLABLE = "Its agent cannot be called:";
 

@@ -6,9 +6,10 @@ import { planChange } from "../../../runtime/client/change/plan.ts";
 import { findingsOf } from "../../../runtime/client/change/resumption.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { maintenanceEdits, propertyEdits } from "../../../runtime/model/edits/cluster.ts";
+import { maintenanceEdits, propertyEdits, standbyEdits } from "../../../runtime/model/edits/cluster.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import { manageEdits } from "../../../runtime/model/edits/resource.ts";
+import { activeResources } from "../../../runtime/services/controller/status/history.ts";
 import { clone, type Parts, prefers, service } from "../options/configuration.ts";
 import { Running } from "../options/running.ts";
 
@@ -120,8 +121,67 @@ test("a parameter that has changed meanwhile still restarts the service", async 
   assert.deepEqual((await preview(cluster, toggle)).verbs, ["Restart"]);
 });
 
-test("a failure that on-fail has made lasting stays", () => {
-  const cluster = Running.settled({ ...STICKY, resources: service("web", {}, { "on-fail": "stop" }) }).crash();
-  cluster.change((cib) => toggle(cib, true)).change((cib) => toggle(cib, false));
-  assert.deepEqual(cluster.pass(60_000).where("web"), []);
+for (const [onFail, places] of Object.entries({ stop: 0, standby: 1 })) {
+  const failed = () =>
+    Running.settled({ ...STICKY, resources: service("web", {}, { "on-fail": onFail }) })
+      .crash()
+      .change((cib) => toggle(cib, true));
+
+  test(`on-fail=${onFail}: a failure that it has made lasting stays`, () => {
+    const cluster = failed().change((cib) => toggle(cib, false));
+    const where = cluster.pass(60_000).where("web");
+    assert.deepEqual([where.length, where.includes("n1")], [places, false]);
+  });
+
+  test(`on-fail=${onFail}: a service that was started by hand where it had failed is adopted`, async () => {
+    const cluster = byHand(failed(), { 1: "running" });
+    cluster.actions.length = 0;
+    assert.deepEqual(await preview(cluster, toggle), { doubles: [], verbs: [] });
+
+    cluster.change((cib) => toggle(cib, false)).pass(60_000);
+    assert.deepEqual([activeResources(cluster.cib, "1"), verbsOf(cluster)], [["web"], []]);
+  });
+}
+
+for (const event of ["restarts", "is lost"]) {
+  test(`a service that was moved off a node in maintenance gets no second copy if that node ${event}`, () => {
+    const cluster = byHand(
+      unmanaged((cib, isOn) => maintenanceEdits(cib, isOn, "n1")),
+      { 2: "running" },
+    );
+    if (event === "restarts") cluster.stop(1).form([1]);
+    else cluster.lose(1);
+    assert.deepEqual([cluster.pass(60_000).where("web").length, cluster.doubles], [1, []]);
+  });
+}
+
+/** The stop of web has failed on n1, whose fence waits for the end of the maintenance. */
+function withWaitingFence(): Running {
+  const cluster = Running.settled(STICKY).stop(3).fail("stop");
+  cluster
+    .change((cib) => standbyEdits(cib, "n1"))
+    .change((cib) => toggle(cib, true))
+    .form([3]);
+  cluster.actions.length = 0;
+  return cluster;
+}
+
+test("the preview shows the retry of a stop that has waited", async () => {
+  const cluster = withWaitingFence();
+  assert.deepEqual(await preview(cluster, toggle), { doubles: [], verbs: ["Recover"] });
+  assert.deepEqual(verbsOf(cluster.change((cib) => toggle(cib, false))), ["stop", "start"]);
+});
+
+test("a copy whose stop has failed refuses the end only while it runs", async () => {
+  const cluster = withWaitingFence();
+  assert.equal((await preview(byHand(cluster, { 1: "running", 2: "running" }), toggle)).doubles.length, 1);
+  assert.deepEqual((await preview(byHand(cluster, { 2: "running" }), toggle)).doubles, []);
+});
+
+test("the preview shows the fence that has waited after a restart", async () => {
+  const cluster = unmanaged(toggle);
+  cluster.silence(2);
+  cluster.form([2]);
+  assert.deepEqual((await preview(cluster, toggle)).verbs, ["Fence (reboot)"]);
+  assert.deepEqual(cluster.change((cib) => toggle(cib, false)).nodesOf("power-off"), ["n2"]);
 });

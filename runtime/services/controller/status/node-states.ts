@@ -154,9 +154,8 @@ function uncleanUpdate(
   node: ConfiguredNode,
   unfenced: Incarnation | undefined,
 ): NodeStateUpdate {
-  const lost = { in_ccm: "false", crmd: "offline", join: "down", expected: "member" };
   // Name the lost incarnation, so that another coordinator does not mistake a later one's leave for its own.
-  const wanted = unfenced === undefined ? lost : { ...lost, [INCARNATION]: `${unfenced}` };
+  const wanted = unfenced === undefined ? UNCLEAN : { ...UNCLEAN, [INCARNATION]: `${unfenced}` };
   const differs = !hasAttributes(state, wanted);
   const overrides = [
     ...SHUTDOWN_ATTRIBUTES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []),
@@ -215,6 +214,7 @@ export function endedEdits(cib: Element, state: Element, id: string): CibEdit[] 
 }
 
 export const DOWN = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" } as const;
+export const UNCLEAN = { ...DOWN, expected: "member" } as const;
 
 /** Marks a node as down, and deletes its history and attributes. */
 export function downEdits(cib: Element, node: ConfiguredNode): CibEdit[] {

@@ -6,7 +6,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../../../model/fencing/waits.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
-import { isUncallable, type Progress, RETRY, sparedProgress } from "../../../model/history/stop-rules.ts";
+import { isUncallable, type Progress, REPROBE, RETRY, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { lacksKey } from "../../../model/records/remote-access.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -72,6 +72,7 @@ export function readFact(
   // Unlike a reload, a restart can be held until the agent is back.
   const changed = agentChanged || (uncallable && drift.changed !== undefined) ? "restart" : drift.changed;
   const unusable = state.failures.findLast((entry) => verdictOf(entry, true) === "unusable");
+  const isProbedAgain = entries.some(({ element }) => REPROBE in element.attributes);
 
   const fact: FactDraft = {
     node,
@@ -79,7 +80,7 @@ export function readFact(
     historyId: history.id,
 
     // A probe that could not tell is repeated when the parameters change, since that may have been the correction.
-    known: state.known && !(isAssumed && !active && drift.changed !== undefined),
+    known: state.known && !isProbedAgain && !(isAssumed && !active && drift.changed !== undefined),
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     spared: isMoot ? undefined : spared,
     fence: failed && !spared && !isRetried ? fenceFor(definitions, primitive, node, failed.entry) : undefined,
