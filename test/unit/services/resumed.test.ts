@@ -145,13 +145,13 @@ for (const [onFail, places] of Object.entries({ stop: 0, standby: 1 })) {
 
 for (const event of ["restarts", "is lost"]) {
   test(`a service that was moved off a node in maintenance gets no second copy if that node ${event}`, () => {
-    const cluster = byHand(
-      unmanaged((cib, isOn) => maintenanceEdits(cib, isOn, "n1")),
-      { 2: "running" },
-    );
-    if (event === "restarts") cluster.stop(1).form([1]);
-    else cluster.lose(1);
-    assert.deepEqual([cluster.pass(60_000).where("web").length, cluster.doubles], [1, []]);
+    for (const target of [2, 3]) {
+      const cluster = unmanaged((cib, isOn) => maintenanceEdits(cib, isOn, "n1"));
+      byHand(cluster, { [target]: "running" });
+      if (event === "restarts") cluster.stop(1).form([1]);
+      else cluster.lose(1);
+      assert.deepEqual([cluster.pass(60_000).where("web").length, cluster.doubles], [1, []]);
+    }
   });
 }
 

@@ -3,9 +3,13 @@
 
 import { isNative } from "../../../../runtime/services/executor/ocf.ts";
 import type { ResourceState } from "../../../../runtime/sim/observations.ts";
+import { FencedWithoutCause } from "../../checkers/fenced-without-cause.ts";
+import { LeftWhileActive } from "../../checkers/left-while-active.ts";
+import { TwiceInOneView } from "../../checkers/twice-in-one-view.ts";
 import { singleResources } from "../../configuration.ts";
 import type { Checker, Facts, Observation } from "../../observations.ts";
 import { PROMOTABLE } from "../../resources/definitions.ts";
+import type { HandCase } from "./cases.ts";
 
 /** The nodes on which a service has a state that only one may have. */
 export function holdersOf(service: string, { members, dials }: Facts): string[] {
@@ -31,6 +35,16 @@ export class TwiceByCluster implements Checker {
     if (holders.length < 2 || !holders.includes(seen.node.name)) return undefined;
     return `${seen.resource} is ${seen.state} on ${seen.node.name}, and so on ${holders.join(" and ")}`;
   }
+}
+
+/** Replaces the checkers that blame the cluster for what the administrator has done, or has asked for with on-fail. */
+export function mutedCheckers({ monitorOnFail }: HandCase): Checker[] {
+  const muted = [
+    new LeftWhileActive(),
+    new TwiceInOneView(),
+    ...(monitorOnFail === "fence" ? [new FencedWithoutCause()] : []),
+  ];
+  return muted.map(({ name, sees }) => ({ name, sees, see: () => undefined }));
 }
 
 /** Records the starts, stops and fences of the cluster until one of its actions fails, which no preview foresees. */

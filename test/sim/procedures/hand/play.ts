@@ -24,7 +24,7 @@ import { type Release, Violation } from "../site.ts";
 import { Administrator } from "./administrator.ts";
 import type { HandCase } from "./cases.ts";
 import { CALM_MS, HandCluster } from "./cluster.ts";
-import { Calls, holdersOf, TwiceByCluster } from "./judges.ts";
+import { Calls, holdersOf, mutedCheckers, TwiceByCluster } from "./judges.ts";
 import { type Preview, previewOf } from "./preview.ts";
 
 /** What may be unmanaged alone, with its services. */
@@ -56,7 +56,7 @@ export class HandPlay {
     this.#administrator = new Administrator(this.#cluster, this.#random.fork("administrator"));
     this.#node = this.#random.pick(world.members);
     this.#resource = this.#random.pick(RESOURCE_SCOPES);
-    world.watchWith([new TwiceByCluster(() => this.#administrator.isActing)]);
+    world.watchWith([new TwiceByCluster(() => this.#administrator.isActing), ...mutedCheckers(handCase)]);
   }
 
   get epochMs(): number {
