@@ -113,7 +113,7 @@ function probeEdits({ definitions }: Cluster, { instance, fact, probe, result }:
   const probed = withResult(probe === "adds" ? history : withChildren(history, []), ran, scheduleOptionsAt(Date.now()));
   const element = withChildren(
     probed,
-    probed.children.map((entry) => withAttributes(entry, digests)),
+    probed.children.map((entry) => (history.children.includes(entry) ? entry : withAttributes(entry, digests))),
   );
   return [{ edit: "put", parent: historyPath(node.id), element }];
 }

@@ -13,21 +13,32 @@ import { momentNow } from "../../os/time-zone.ts";
 import { stopRetryEdits } from "../../services/controller/fencing/stop-retries.ts";
 import { UNCLEAN } from "../../services/controller/status/node-states.ts";
 
-/** A node with a fault of its restart becomes unclean. On any other, the failed stops are tried again. */
+/**
+ * A node with a fault of its restart becomes unclean, and the others wait for their turn. Without such a node, the
+ * failed stops are tried again.
+ */
 export function releasedWaitEdits(after: Element): CibEdit[] {
   const configuration = configurationAt(after, momentNow());
-  const isReleased = (state: Element) =>
-    fenceObstacleIn(state) === "maintenance" && !isHeldByMaintenance(after, configuration, idOf(state));
+  const released = nodeStates(after).filter(
+    (state) => fenceObstacleIn(state) === "maintenance" && !isHeldByMaintenance(after, configuration, idOf(state)),
+  );
 
-  return nodeStates(after)
-    .filter(isReleased)
-    .flatMap((state): CibEdit[] => {
-      const id = idOf(state);
-      const earlier = unsettledIncarnation(state);
-      const hasFault = earlier !== undefined && restartFaultOf(state, earlier, Date.now()) !== undefined;
-      return [
-        ...historiesOf(state).flatMap((history) => stopRetryEdits(id, history, Number.POSITIVE_INFINITY)),
-        { edit: "set", path: nodeStatePath(id), attributes: { [FENCE_WAITS]: null, ...(hasFault && UNCLEAN) } },
-      ];
-    });
+  // The coordinator goes last.
+  const due = released.filter(hasRestartFault);
+  const first = due.find((state) => idOf(state) !== after.attributes["dc-uuid"]) ?? due[0];
+  if (first !== undefined) return [stateEdit(first, { [FENCE_WAITS]: null, ...UNCLEAN })];
+
+  return released.flatMap((state) => [
+    ...historiesOf(state).flatMap((history) => stopRetryEdits(idOf(state), history, Number.POSITIVE_INFINITY)),
+    stateEdit(state, { [FENCE_WAITS]: null }),
+  ]);
+}
+
+function hasRestartFault(state: Element): boolean {
+  const earlier = unsettledIncarnation(state);
+  return earlier !== undefined && restartFaultOf(state, earlier, Date.now()) !== undefined;
+}
+
+function stateEdit(state: Element, attributes: Record<string, string | null>): CibEdit {
+  return { edit: "set", path: nodeStatePath(idOf(state)), attributes };
 }

@@ -127,7 +127,8 @@ for (const [onFail, places] of Object.entries({ stop: 0, standby: 1 })) {
       .crash()
       .change((cib) => toggle(cib, true));
 
-  test(`on-fail=${onFail}: a failure that it has made lasting stays`, () => {
+  test(`on-fail=${onFail}: a failure that it has made lasting stays`, async () => {
+    assert.deepEqual((await preview(failed(), toggle)).verbs, []);
     const cluster = failed().change((cib) => toggle(cib, false));
     const where = cluster.pass(60_000).where("web");
     assert.deepEqual([where.length, where.includes("n1")], [places, false]);

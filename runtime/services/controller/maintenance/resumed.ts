@@ -23,9 +23,6 @@ import { isDown } from "../status/node-states.ts";
 /** The attribute of <status>, with the words of `unmanagedScope` and `heldByNodes`. */
 const UNMANAGED = "systole-unmanaged";
 
-/** The recoveries that an operator has chosen with on-fail, and that only a cleanup ends. */
-const LASTING = ["block", "stop", "standby", "fence"];
-
 export interface Uncertain {
   readonly instance: Instance;
   readonly fact: Fact;
@@ -71,9 +68,11 @@ function probeOf({ failed, failures, excludes, role, node }: Fact): Uncertain["p
   const isBlocked = failed?.recovery === "block" && (role !== "Unpromoted" || operation === "demote");
   if (operation === "stop" || isBlocked) return "none";
 
-  // A service that was stopped since is no longer `failed`, but keeps its effect.
-  const hasEffect = excludes?.scope === "cluster" || (node.standby === "on-fail" && failures.length > 0);
-  return hasEffect || LASTING.includes(failed?.recovery ?? "") ? "adds" : "replaces";
+  if (failed?.recovery === "block") return "adds";
+
+  // A failure that the cluster has not yet answered with a stop may be that of work by hand, so the probe decides.
+  const isLasting = excludes?.scope === "cluster" || (node.standby === "on-fail" && failures.length > 0);
+  return isLasting && role === "Stopped" ? "adds" : "replaces";
 }
 
 /**
@@ -87,13 +86,13 @@ function heldByNodes(cib: Element, scope: string): string[] {
   return [...new Set(states.flatMap((state) => activeResources(cib, idOf(state)).map(baseId)))].sort();
 }
 
-/** Call it before each plan. */
-export function probeResumed(context: ControllerContext): void {
+/** Call it before each plan. Returns whether it has asked for probes. */
+export function probeResumed(context: ControllerContext): boolean {
   const { writer, config, epochMs } = context;
   const before = statusOf(writer.working).attributes[UNMANAGED] ?? "";
   const configured = unmanagedScope(configurationOf(context));
   const scope = configured === "" ? "" : [configured, ...heldByNodes(writer.working, configured)].join(" ");
-  if (scope === before) return;
+  if (scope === before) return false;
 
   const resumed = resumedScope(before, scope);
   const { md5Hex, timeZoneOffsetMinutes = 0 } = config;
@@ -111,6 +110,7 @@ export function probeResumed(context: ControllerContext): void {
     ...facts.flatMap(({ fact, probe }) => (probe === "adds" ? markEdits(fact) : [])),
     { edit: "set", path: [{ name: "status" }], attributes: { [UNMANAGED]: scope === "" ? null : scope } },
   ]);
+  return facts.length > 0;
 }
 
 function markEdits({ node, history, historyId }: Fact): CibEdit[] {

@@ -74,6 +74,8 @@ export class Planning {
   #recheckAtMs: number | undefined;
   #againMs: number | undefined;
   #waitsForNodes = false;
+  /** From the end of a maintenance until the first plan without probes. */
+  #isResuming = false;
   #reportedProblems = new Set<string>();
   /** The current plan, if it disrupts a service. It is emitted for an explanation when the first such action begins. */
   #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
@@ -275,7 +277,7 @@ export class Planning {
 
     // Complete the status that the scheduler reads.
     restoreLeftovers(context);
-    probeResumed(context);
+    if (probeResumed(context)) this.#isResuming = true;
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     this.#corrections.reconcile(context, false);
@@ -305,7 +307,8 @@ export class Planning {
 
     // Each probe that finds a service running leads to a new plan. These plans are not logged, because the finding is.
     const continuesProbing = [this.#deps.engine.run?.graph, graph].every(hasProbes);
-    this.#deps.engine.begin(graph, this.#count, reason, context);
+    this.#isResuming &&= hasProbes(graph);
+    this.#deps.engine.begin(graph, this.#count, reason, context, this.#isResuming);
     this.targets.planned(graph, this.transition?.moves ?? [], context);
     this.#bindings.planned(graph, context);
 

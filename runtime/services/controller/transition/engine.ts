@@ -85,7 +85,7 @@ export class TransitionEngine {
   #offsets = { start: "INFINITY", stop: "INFINITY" };
 
   /** Starts a new transition and aborts the previous one. */
-  begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
+  begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext, isResuming: boolean): void {
     if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
     this.run = new TransitionRun(this.fences.retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
@@ -102,7 +102,7 @@ export class TransitionEngine {
     const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
     if (hasOld || hasProbes) this.#related = new Related(context.writer.working);
     this.#probes = hasProbes
-      ? new Probes(this.run, this.#related, this.pendingOperations.unresponsive, context)
+      ? new Probes(this.run, this.#related, this.pendingOperations.unresponsive, context, isResuming)
       : undefined;
   }
 

@@ -5,7 +5,7 @@
 // needless. So activations and stops wait for the probes of related resources. Two cases wait for more:
 //
 // - With placement by utilization, they wait for every probe, because unprobed resources occupy capacity that seems
-//   free.
+//   free. They also do at the end of a maintenance, where resources would otherwise move to nodes that seem empty.
 // - Every activation waits for the probe of a deleted service, because any resource may have replaced that service.
 //
 // Resources are related if constraints, groups or clones connect them (planning/related.ts).
@@ -37,7 +37,7 @@ export class Probes {
    */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
-  /** With utilization placement: the probes that may still be pending. */
+  /** With utilization placement, and at the end of a maintenance: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
   readonly #ofDeleted: number[] = [];
   /** The probes that maintenance/deleted-services.ts has added for configured services. */
@@ -46,8 +46,14 @@ export class Probes {
   readonly #onRemotes = new Map<string, number[]>();
   readonly #unresponsive: ReadonlySet<string>;
 
-  constructor(run: TransitionRun, related: Related, unresponsive: ReadonlySet<string>, context: ControllerContext) {
-    const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
+  constructor(
+    run: TransitionRun,
+    related: Related,
+    unresponsive: ReadonlySet<string>,
+    context: ControllerContext,
+    isResuming: boolean,
+  ) {
+    const awaitsAll = isResuming || propertiesIn(configurationOf(context)).placement !== "default";
     this.#run = run;
     this.#unresponsive = unresponsive;
     this.#related = related;
@@ -57,7 +63,7 @@ export class Probes {
       append(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       append(this.#byNode, action.nodeId, action.id);
       if (action.routerNode !== undefined) append(this.#onRemotes, action.primitive?.id ?? "", action.id);
-      if (isByUtilization) this.#ofCapacity.add(action.id);
+      if (awaitsAll) this.#ofCapacity.add(action.id);
       if (metaOf(action, DELETED_PROBE) === undefined) continue;
 
       if (isConfigured(context.writer.working, action.primitive?.id ?? "")) this.#ofUnplanned.push(action.id);
@@ -129,7 +135,7 @@ export class Probes {
   }
 
   /**
-   * Whether placement by utilization still waits for a probe. It drops finished probes, because it is called very
+   * Whether the load of the nodes still depends on a probe. It drops finished probes, because it is called very
    * often.
    */
   #isCapacityUnknown(): boolean {

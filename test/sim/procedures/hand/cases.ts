@@ -44,15 +44,18 @@ export function drawCase(seed: number): HandCase {
   const usually = <Value>(values: readonly [Value, ...Value[]]) =>
     random.chance(0.4) ? values[0] : random.pick(values);
 
+  const scope = random.pick(PARTS.scope);
+  const steps = Array.from({ length: random.integer(1, MAX_STEPS) }, () => random.weighted(STEPS) ?? "move");
   return {
     seed,
-    scope: random.pick(PARTS.scope),
+    scope,
     monitorOnFail: usually(PARTS.monitorOnFail),
     stopOnFail: usually(PARTS.stopOnFail),
     past: usually(PARTS.past),
     ending: random.pick(PARTS.ending),
     mishap: usually(PARTS.mishap),
-    steps: Array.from({ length: random.integer(1, MAX_STEPS) }, () => random.weighted(STEPS) ?? "move"),
+    // The primary on another node is managed, so the cluster may replace it at any time before the end.
+    steps: steps.filter((step, at) => scope !== "node" || step !== "promote" || at === steps.length - 1),
   };
 }
 

@@ -3,9 +3,11 @@
 import { planChange } from "../../../../runtime/client/change/plan.ts";
 import { findingsOf } from "../../../../runtime/client/change/resumption.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { baseId } from "../../../../runtime/model/cib/resources.ts";
 import { UNRECORDED_MONITOR } from "../../../../runtime/services/calls.ts";
+import { activeResources } from "../../../../runtime/services/controller/status/history.ts";
 import type { RequestOutcome } from "../../../../runtime/services/messages.ts";
 import type { PlannedAction } from "../../../../runtime/services/scheduler/mod.ts";
 import { FENCE_DEVICE } from "../../configuration.ts";
@@ -15,8 +17,6 @@ import type { HandCluster } from "./cluster.ts";
 export interface Preview {
   /** Each is "VERB SERVICE NODE", or "fence NODE". */
   readonly calls: readonly string[];
-  /** Whether the change itself causes an action, so that a lifetime does not make it. */
-  readonly hasConsequences: boolean;
   readonly doubles: readonly string[];
   readonly gaps: readonly string[];
 }
@@ -36,7 +36,7 @@ export async function previewOf(cluster: HandCluster, edits: readonly CibEdit[],
   const { actions, alreadyPlanned } = planChange(before, cib);
   const all = [...actions, ...alreadyPlanned].filter(({ blocked, subject }) => !blocked && subject !== FENCE_DEVICE);
   cluster.world.note("op", `preview: ${JSON.stringify({ all, doubles, gaps })}`);
-  return { calls: all.flatMap(callsOf), hasConsequences: actions.some(({ blocked }) => !blocked), doubles, gaps };
+  return { calls: all.flatMap((action) => callsOf(action, cib)), doubles, gaps };
 }
 
 let probes = 0;
@@ -54,10 +54,18 @@ function probe(cluster: HandCluster, name: string, resource: string, timeoutMs: 
   return answers[0] ?? { outcome: "refused", code: "timeout", reason: "" };
 }
 
-function callsOf({ kind, subject, nodes }: PlannedAction): string[] {
-  const call = (verb: string, on: readonly string[]) => on.map((node) => `${verb} ${baseId(subject)} ${node}`);
+/** `cib`: the one that was planned for. */
+function callsOf({ kind, subject, detail, nodes }: PlannedAction, cib: Element): string[] {
+  const service = baseId(subject);
+  const call = (verb: string, on: readonly string[]) => on.map((node) => `${verb} ${service} ${node}`);
+  const runsOn = (node: string) => activeResources(cib, node.slice(1)).includes(service);
+
   if (kind === "fence") return [`fence ${subject}`];
   if (kind === "start" || kind === "stop") return call(kind, nodes);
+  if (kind === "promote" && detail.startsWith("Stopped")) return call("start", nodes);
   if (kind !== "move" && kind !== "restart" && kind !== "recover") return [];
-  return [...call("stop", nodes.length > 1 ? nodes.slice(0, -1) : nodes), ...call("start", nodes.slice(-1))];
+
+  const target = detail.split(" ").findLast((word) => nodes.includes(word));
+  const sources = nodes.filter((node) => node !== target || runsOn(node));
+  return [...call("stop", sources), `start ${service} ${target}`];
 }
