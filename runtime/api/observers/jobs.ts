@@ -5,7 +5,6 @@ import { assess } from "../../advice/forecast/assess.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { metricSteps } from "../../advice/metrics/metrics.ts";
 import type { Counts } from "../../advice/metrics/statistics.ts";
-import { releasedFences } from "../../client/change/dangers.ts";
 import { planChange } from "../../client/change/plan.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
@@ -61,11 +60,9 @@ export interface Job<Name extends JobName = JobName> {
 function* consequences(before: Element, after: Element): Steps<string[]> {
   const { actions } = planChange(before, after);
   yield;
-  const lines = actions.flatMap(({ blocked, verb, subject, detail }) =>
+  return actions.flatMap(({ blocked, verb, subject, detail }) =>
     blocked ? [] : `${verb} ${subject}${detail && ` (${detail})`}`,
   );
-  const fences = releasedFences({ before, after }).map(({ subject }) => `Fence ${subject}`);
-  return [...fences, ...lines];
 }
 
 function* explain<Result>(cib: Element, epochMs: number, read: (plan: Schedule) => Result): Steps<Result> {

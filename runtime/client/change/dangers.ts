@@ -8,9 +8,9 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { historyPlaces, nodeStates } from "../../model/cib/status-section.ts";
+import { historyPlaces, nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { fenceObstacleIn, isHeldByMaintenance } from "../../model/fencing/waits.ts";
+import { fenceObstacleIn, hasRestartFault, isHeldByMaintenance } from "../../model/fencing/waits.ts";
 import { isAssumed, isLastFailure } from "../../model/history/entries.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
@@ -58,7 +58,8 @@ async function fencedNodes({ before, after }: CibPair): Promise<Problem[]> {
     node,
     cause: `it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first`,
   }));
-  const unclean = nodeStates(after)
+  // `after` also has the nodes whose fence has waited (`releasedFences`).
+  const unclean = nodeStates(before)
     .filter(({ attributes }) => attributes["in_ccm"] === "false" && !attributes["remote_node"])
     .filter(({ attributes }) => mayRunAnything(after, attributes["id"] ?? ""))
     .map(({ attributes }) => ({
@@ -76,15 +77,16 @@ async function fencedNodes({ before, after }: CibPair): Promise<Problem[]> {
 }
 
 /** The fences that have waited only for the maintenance that the change ends. */
-export function releasedFences({ before, after }: CibPair): Problem[] {
+function releasedFences({ before, after }: CibPair): Problem[] {
   if (!nodeStates(before).some((state) => fenceObstacleIn(state) === "maintenance")) return [];
 
   const configuration = configurationAt(after, momentNow());
-  return clusterStatus(before, undefined, { epochMs: Date.now() }).nodes.flatMap(({ id, name, waitingFence }) =>
-    waitingFence?.obstacle !== "maintenance" || isHeldByMaintenance(after, configuration, id)
-      ? []
-      : problem("node-fenced", `${name} will be fenced, because ${waitingFence.cause}.`, name),
-  );
+  return clusterStatus(before, undefined, { epochMs: Date.now() }).nodes.flatMap(({ id, name, waitingFence }) => {
+    if (waitingFence?.obstacle !== "maintenance" || isHeldByMaintenance(after, configuration, id)) return [];
+
+    const condition = hasRestartFault(nodeState(before, id), Date.now()) ? "" : ", unless its retry succeeds";
+    return problem("node-fenced", `${name} will be fenced, because ${waitingFence.cause}${condition}.`, name);
+  });
 }
 
 /**

@@ -9,6 +9,7 @@ import { type Element, withAttributes, withChildren } from "../../kernel/cib/ele
 import type { CibEdit } from "../../kernel/messages.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { isLastOperation } from "../../model/history/entries.ts";
 import { parseScore } from "../../model/values/score.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
@@ -48,8 +49,7 @@ interface Probed extends Uncertain {
 /** `after`: the CIB after the change. `resumed`: the result of `resumedScope`. */
 export async function findingsIn(after: Element, resumed: readonly string[], ask: Ask): Promise<Findings> {
   const options = scheduleOptionsAt(Date.now());
-  const released = edited(after, releasedWaitEdits(after));
-  const cluster = readCluster(released, options);
+  const cluster = readCluster(after, options);
   const uncertain = uncertainFacts(cluster, resumed);
   const limit = concurrencyLimit(CONCURRENT_PROBES);
   const gaps: string[] = [];
@@ -69,7 +69,9 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
   };
 
   const probed = (await Promise.all(uncertain.map((one) => limit(() => probe(one))))).flat();
-  const repeated = probed.filter(({ probe }) => probe !== "none");
+  const released = edited(after, releasedWaitEdits(after));
+  const isFenced = ({ fact }: Probed) => nodeState(released, fact.node.id)?.attributes["crmd"] === "offline";
+  const repeated = probed.filter((one) => one.probe !== "none" && !isFenced(one));
   const cib = edited(released, [
     ...repeated.flatMap((one) => probeEdits(cluster, one)),
     ...[...groupBy(repeated, ({ instance }) => instance.primitive).values()].flatMap((copies) =>
@@ -80,7 +82,7 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
   // What runs twice depends on all results, whatever stays on record.
   const seen = probed.flatMap((one) => probeEdits(cluster, { ...one, probe: "replaces" }));
   const ids = new Set(uncertain.map(({ instance }) => instance.primitive.id));
-  return { cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(edited(released, seen), options), ids) };
+  return { cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(edited(after, seen), options), ids) };
 }
 
 function edited(cib: Element, edits: readonly CibEdit[]): Element {

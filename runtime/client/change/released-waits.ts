@@ -6,8 +6,7 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
-import { restartFaultOf } from "../../model/fencing/restarts.ts";
-import { FENCE_WAITS, fenceObstacleIn, isHeldByMaintenance, unsettledIncarnation } from "../../model/fencing/waits.ts";
+import { FENCE_WAITS, fenceObstacleIn, hasRestartFault, isHeldByMaintenance } from "../../model/fencing/waits.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { stopRetryEdits } from "../../services/controller/fencing/stop-retries.ts";
@@ -24,7 +23,7 @@ export function releasedWaitEdits(after: Element): CibEdit[] {
   );
 
   // The coordinator goes last.
-  const due = released.filter(hasRestartFault);
+  const due = released.filter((state) => hasRestartFault(state, Date.now()));
   const first = due.find((state) => idOf(state) !== after.attributes["dc-uuid"]) ?? due[0];
   if (first !== undefined) return [stateEdit(first, { [FENCE_WAITS]: null, ...UNCLEAN })];
 
@@ -32,11 +31,6 @@ export function releasedWaitEdits(after: Element): CibEdit[] {
     ...historiesOf(state).flatMap((history) => stopRetryEdits(idOf(state), history, Number.POSITIVE_INFINITY)),
     stateEdit(state, { [FENCE_WAITS]: null }),
   ]);
-}
-
-function hasRestartFault(state: Element): boolean {
-  const earlier = unsettledIncarnation(state);
-  return earlier !== undefined && restartFaultOf(state, earlier, Date.now()) !== undefined;
 }
 
 function stateEdit(state: Element, attributes: Record<string, string | null>): CibEdit {

@@ -10,7 +10,7 @@ import type { Entry } from "../history/entries.ts";
 import { INCARNATION, OPEN_INCARNATION } from "../status/nodes.ts";
 import { sameText } from "../values/text.ts";
 import { parseBootMark } from "./boots.ts";
-import { isInDoubt } from "./restarts.ts";
+import { isInDoubt, restartFaultOf } from "./restarts.ts";
 
 /**
  * An attribute of the <node_state> of a member with a failed stop, or with a `RestartFault`. Its value is the obstacle.
@@ -39,6 +39,12 @@ export function isHeldByMaintenance(cib: Element, configuration: Configuration, 
 export function unsettledIncarnation(state: Element | undefined): Incarnation | undefined {
   const { incarnation } = parseBootMark(state?.attributes[OPEN_INCARNATION]);
   return incarnation < Number(state?.attributes[INCARNATION]) ? incarnation : undefined;
+}
+
+/** Whether an online member is due for a fence because of its restart. */
+export function hasRestartFault(state: Element | undefined, epochMs: number): boolean {
+  const earlier = unsettledIncarnation(state);
+  return earlier !== undefined && restartFaultOf(state, earlier, epochMs) !== undefined;
 }
 
 /**

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
+import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { fenceSeries, isLoop } from "../../../runtime/model/records/fence-loops.ts";
 import { type Parts, pairs, prefers, service } from "../options/configuration.ts";
@@ -71,6 +72,14 @@ test("a copy whose demotion has failed gets no rival while its stop waits for a 
     .constrain(prefers("app", "n1", "-INFINITY"))
     .prefer(2, 200);
   assert.deepEqual(cluster.primaries, ["n1"]);
+});
+
+test("a copy whose probe has failed on a node in maintenance gets no rival", () => {
+  const cluster = site({ resources: promotable(service("db")) })
+    .prefer(1, 100)
+    .prefer(2, 50);
+  cluster.change((cib) => maintenanceEdits(cib, true, "n1")).break("monitor db n1");
+  assert.deepEqual(cluster.cleanUp({ resource: "db", node: "n1" }).prefer(2, 200).primaries, ["n1"]);
 });
 
 test("a blocked replica does not cost the primary its role", () => {

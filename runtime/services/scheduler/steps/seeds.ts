@@ -4,7 +4,7 @@
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { mayRunServices } from "../../../model/records/remote-access.ts";
 import { copiesOf, hostsOf, instancesIn, isUnknown } from "../observe/queries.ts";
-import type { Fact } from "../observe/state.ts";
+import type { Fact, Failure } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
 import { isPromoted } from "../place/rows.ts";
@@ -216,7 +216,8 @@ function stuckOrphans({ cluster, fences }: Situation): Ground[] {
 
 /**
  * Nothing is newly promoted while a copy may be the primary: no probe could read it, it waits for a fence, or its
- * demotion or stop has failed and no stop follows. In the history, a failed stop overwrites the role.
+ * demotion, stop or probe has failed and no stop follows. In the history, a failed stop overwrites the role, and after a
+ * crash of the node's process a failed probe is all that is left of that stop.
  */
 function unknownRoles({ cluster, goals }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
@@ -224,13 +225,17 @@ function unknownRoles({ cluster, goals }: Situation): Ground[] {
 
     const isLeftAlone = holder.frozen !== undefined || isHeld(goals(holder), "stop");
     const keepsClaim = ({ role, failed }: Fact) =>
-      isLeftAlone && role !== "Promoted" && ["demote", "stop"].includes(failed?.failure.operation ?? "");
+      isLeftAlone && role !== "Promoted" && failed !== undefined && hidesRole(failed.failure);
     const fact = holder.facts.find((one) => one.spared === "probe" || one.fence === "waits" || keepsClaim(one));
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "failure", instance: holder, fact };
     return instancesIn(holder.service).map((instance): Ground => ({ instance, claim: "no new promote", premise }));
   });
+}
+
+function hidesRole({ operation, intervalMs }: Failure): boolean {
+  return operation === "demote" || operation === "stop" || (operation === "monitor" && intervalMs === 0);
 }
 
 /** No copy is newly started or promoted while a probe cannot tell, since the resource may run there in any role. */

@@ -79,10 +79,10 @@ export class Administrator {
     this.isActing = false;
   }
 
-  /** Leaves one copy of each service, and one primary. */
-  endDoubles(): void {
+  /** Leaves one copy of each service, and one primary. A copy on `spare` goes first. */
+  endDoubles(spare: Computer): void {
     const { running, world } = this.#cluster;
-    const nodes = this.#random.shuffled(running);
+    const nodes = this.#random.shuffled(running).sort((a, b) => Number(a === spare) - Number(b === spare));
     for (const service of singleResources(world.dials))
       for (const node of nodes.filter((one) => one.state(service) !== "stopped").slice(1))
         this.set(node, service, "stopped");

@@ -158,7 +158,7 @@ export class HandPlay {
     if (doubles.length > 0 && first.doubles.length === 0) throw new Violation("double-overlooked", doubles.join());
     if (first.doubles.length === 0) return first;
 
-    this.#administrator.endDoubles();
+    this.#administrator.endDoubles(this.#node);
     this.#cluster.wait(CALM_MS);
     const second = await this.#preview();
     if (second.doubles.length > 0) throw new Violation("end-refused", second.doubles.join("; "));
