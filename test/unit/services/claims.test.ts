@@ -82,6 +82,14 @@ test("a copy whose probe has failed on a node in maintenance gets no rival", () 
   assert.deepEqual(cluster.cleanUp({ resource: "db", node: "n1" }).prefer(2, 200).primaries, ["n1"]);
 });
 
+test("on-fail=ignore of the primary's monitor does not excuse a failed demotion", () => {
+  const db = service("db", {}, { role: "Promoted", "on-fail": "ignore" });
+  const cluster = site({ resources: promotable(db) })
+    .prefer(1, 100)
+    .break("demote db n1");
+  assert.deepEqual(cluster.prefer(2, 200).primaries, ["n2"]);
+});
+
 test("a blocked replica does not cost the primary its role", () => {
   const cluster = site({ resources: promotable(withStop(service("db"), 'on-fail="block"')) }).prefer(1, 100);
   cluster.break("stop db n3").constrain(prefers("pair", "n3", "-INFINITY"));

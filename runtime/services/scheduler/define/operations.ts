@@ -170,12 +170,15 @@ function startDelayOf({ ruleInput }: Environment, meta: Map<string, string>, int
   return (sinceSeconds <= 0 ? Math.abs(sinceSeconds) : intervalSeconds - sinceSeconds) * 1000;
 }
 
+/** Another demotion would not help, and a failed one that was ignored would let a second copy be promoted. */
+const NOT_INHERITED: ReadonlySet<string> = new Set(["demote", "ignore", "nothing"]);
+
 /** A failed demotion is treated like a failure in the promoted role. */
 function inheritPromotedPolicy({ operations }: Primitive, meta: Map<string, string>): void {
   for (const { name, role, intervalMs, enabled, element } of operations) {
     const policy = element?.attributes["on-fail"];
     if (name !== "monitor" || role !== "Promoted" || intervalMs === 0 || !enabled) continue;
-    if (policy !== undefined && policy.toLowerCase() !== "demote") meta.set("on-fail", policy);
+    if (policy !== undefined && !NOT_INHERITED.has(policy.toLowerCase())) meta.set("on-fail", policy);
   }
 }
 
