@@ -6,7 +6,7 @@ import { LATEST_RELEASE, releaseMissing } from "../../../releases.ts";
 import { playByHand } from "./hand.ts";
 
 /** Most of them have exposed a bug. */
-const SEEDS = [9, 19, 21, 42, 52, 61, 62, 114, 130, 201, 216, 264];
+const SEEDS = [9, 19, 21, 42, 52, 61, 62, 114, 130, 201, 216, 264, 632];
 
 test("nothing runs twice after work by hand, and each preview holds", async () => {
   const outcomes = await playByHand(SEEDS);
@@ -16,13 +16,13 @@ test("nothing runs twice after work by hand, and each preview holds", async () =
   );
 });
 
-// The faults are those of 0.4.0.
+// In 0.4.0: a second copy after a move, a second primary after a failed stop, an unannounced fence, two primaries.
 const skip = LATEST_RELEASE === "ab93ead" ? releaseMissing(LATEST_RELEASE) : "the last release is no longer 0.4.0";
 
 test("the judge finds the faults of 0.4.0", { skip }, async () => {
-  const outcomes = await playByHand([9, 21, 53], { isLastRelease: true });
+  const outcomes = await playByHand([9, 632, 21, 53], { isLastRelease: true });
   assert.deepEqual(
     outcomes.map(({ finding }) => finding?.check),
-    ["active-twice", "preview-differs", "double-overlooked"],
+    ["active-twice", "active-twice", "preview-differs", "double-overlooked"],
   );
 });
