@@ -7,7 +7,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/advice/standbys/rounds/preflights.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { nodeState } from "../../../runtime/model/cib/status-section.ts";
+import { reportedCopiesIn, sightingsIn } from "../../../runtime/model/records/preflight/sightings.ts";
 import { straysIn } from "../../../runtime/model/records/preflight/strays.ts";
+import { preflightText } from "../../../runtime/model/records/preflight.ts";
 import { isFailureAlert, strayChanged } from "../../../runtime/services/alerts/events.ts";
 import { StrayAlerts } from "../../../runtime/services/alerts/strays.ts";
 import { placementOf } from "../../../runtime/services/executor/placement-meta.ts";
@@ -29,7 +31,7 @@ function history(id, { operation = "monitor", rc = 7, expected = rc, intervalMs 
 /**
  * Without `histories`, each primitive was probed and found stopped. `value` is the attribute with the node's findings.
  */
-function cibOf({ resources, constraints = "", properties = {}, attributes = {}, histories }, value) {
+function cibOf({ resources, constraints = "", properties = {}, attributes = {}, histories, peer = "" }, value) {
   const probed = [...resources.matchAll(/<primitive id="([^"]+)"/g)].map(([, id]) => history(id)).join("");
   const record = value === null ? {} : { "systole-preflight": value.replaceAll('"', "&quot;") };
   return parseXml(`<cib validate-with="pacemaker-3.9"><configuration>
@@ -38,7 +40,7 @@ function cibOf({ resources, constraints = "", properties = {}, attributes = {}, 
     <resources>${resources}</resources><constraints>${constraints}</constraints></configuration>
     <status><node_state id="1" uname="n1"><lrm id="1"><lrm_resources>${histories ?? probed}</lrm_resources></lrm>
     <transient_attributes id="1"><instance_attributes id="s">${pairs("s", record)}</instance_attributes></transient_attributes>
-    </node_state></status></cib>`);
+    </node_state>${peer}</status></cib>`);
 }
 
 /**
@@ -125,13 +127,12 @@ function start(cluster) {
   return Object.assign(node, { host, preflights, change, pass, records, strays, round });
 }
 
-test("disabled, banned and unmanaged resources are asked, unless maintenance or resource-discovery forbids it", async () => {
+test("disabled, banned and unmanaged resources are asked, unless resource-discovery forbids it", async () => {
   const node = start({
     resources: [
       ...["plain", "banned", "never", "exclusive", "invited"].map((id) => unit(id)),
       unit("disabled", { "target-role": "Stopped" }),
       unit("unmanaged", { "is-managed": "false" }),
-      unit("paused", { maintenance: "true" }),
       `<group id="hidden">${unit("member")}</group><clone id="all">${unit("cloned")}</clone>`,
       '<primitive id="passive" class="ocf" provider="systole" type="ping"/><primitive id="bmc" class="stonith" type="x"/>',
     ].join(""),
@@ -151,15 +152,45 @@ test("disabled, banned and unmanaged resources are asked, unless maintenance or 
   assert.deepEqual([node.records()[0].reason, node.overlaps], ["It uses ***.", 0]);
 });
 
-test("maintenance of the cluster or the node ends the reports and the checks", async () => {
-  for (const maintenance of [{ properties: { "maintenance-mode": "true" } }, { attributes: { maintenance: "true" } }]) {
+test("in maintenance, what differs from the history is a sighting and no stray copy", async () => {
+  for (const maintenance of [
+    { properties: { "maintenance-mode": "true" } },
+    { attributes: { maintenance: "true" } },
+    { resources: unit("app", { maintenance: "true" }) },
+  ]) {
     const node = start({ resources: unit("app") });
+    const sighted = () => sightingsIn(nodeState(node.host.cib, "1")).map(({ state }) => state);
     assert.deepEqual(await node.round(), ["app"]);
 
     node.change(maintenance);
-    node.asked.length = 0;
-    assert.deepEqual([await node.round(), node.asked], [[], []]);
+    assert.deepEqual([await node.round(), sighted()], [[], ["running"]]);
+    node.change({ histories: history("app", { operation: "start", rc: 0, callId: 2 }) });
+    assert.deepEqual([await node.round(), sighted()], [[], []]);
+    node.answer = () => "absent";
+    assert.deepEqual([await node.round(), sighted()], [[], ["stopped"]]);
   }
+});
+
+test("a double run counts once both nodes have found their copy after the report of the other", async () => {
+  const peer = (hasRival) => {
+    const text = preflightText([], new Set(), [], [{ instance: "app", callId: 1, state: "running", hasRival }]);
+    const record = pairs("t", { "systole-preflight": text.replaceAll('"', "&quot;") });
+    return `<node_state id="2" uname="n2"><lrm id="2"><lrm_resources>${history("app")}</lrm_resources></lrm>
+      <transient_attributes id="2"><instance_attributes id="t">${record}</instance_attributes></transient_attributes></node_state>`;
+  };
+  // Only n2 is in maintenance, and the cluster runs app on n1.
+  const node = start({ resources: unit("app"), histories: history("app", { operation: "start", rc: 0 }) });
+  const doublesAfter = async (changes) => {
+    node.change(changes);
+    await node.pass(10_000);
+    return reportedCopiesIn(node.host.cib, nodeState(node.host.cib, "2")).length;
+  };
+
+  assert.equal(await doublesAfter({ peer: peer(false) }), 0);
+  assert.equal(await doublesAfter({ peer: peer(true) }), 1);
+  node.answer = () => "absent";
+  await node.round();
+  assert.equal(await doublesAfter({}), 0);
 });
 
 test("only an instance that is known to be stopped is asked", async () => {
