@@ -96,6 +96,19 @@ export async function stateOfCopies(
 }
 
 /**
+ * Describes a process that has taken the address of the instance's daemon after that had ended. Undefined if there is
+ * none.
+ */
+export async function describeSuccessor(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
+  const criteria = criteriaOf(spec, ctx);
+  if (criteria === undefined || (await ctx.daemon.adopt()).ended === undefined) return undefined;
+
+  const listeners = await findCopies(ctx, "", [], addressesOf(spec, ctx), criteria);
+  const successor = listeners.find(({ startedBy }) => startedBy === "other");
+  return successor && `${describe(successor)} It may be this service with another command. Stop it.`;
+}
+
+/**
  * Whether the process prevents a start: Systole did not start it, or it occupies an address and is not this instance's
  * daemon.
  */

@@ -8,7 +8,14 @@ import { backoff, pollUntil } from "../poll.ts";
 import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import type { ResourceReport, ResourceState, UnknownState } from "../resource-agent.ts";
-import { checkPossibleCopies, checkVacancy, describeProvenCopy, stateOfCopies, stopCopies } from "./copies.ts";
+import {
+  checkPossibleCopies,
+  checkVacancy,
+  describeProvenCopy,
+  describeSuccessor,
+  stateOfCopies,
+  stopCopies,
+} from "./copies.ts";
 import { commandDigest, commandOf, fill } from "./declarations.ts";
 import { assess, checkTimeMs } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
@@ -20,6 +27,8 @@ type Observation = ResourceState | ResourceReport;
 
 /** The key in `ctx.state` of the digest of the declared command with which the daemon was started. */
 const COMMAND_KEY = "daemon:command";
+/** The key in `ctx.state` that is set while a process from a maintenance has the address of the ended daemon. */
+const SUCCESSOR_KEY = "daemon:successor";
 
 /** The standard monitor. `followsStart`: this is the first monitor after a start. */
 async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: boolean): Promise<Observation> {
@@ -180,8 +189,23 @@ export async function monitorDaemon(
   const seen = await (spec.monitor?.(ctx, standard) ?? standard.monitor());
   if (typeof seen === "object" && ("failed" in seen || isUnknown(seen))) return seen;
 
+  const doubt = seen === "stopped" ? await doubtAfterMaintenance(spec, ctx) : undefined;
+  if (doubt !== undefined) return { unknown: doubt };
+
   if (spec.promotion !== undefined) await noteRole(ctx, typeof seen === "object" ? seen.state : seen);
   return await withCommandWarning(spec, ctx, seen);
+}
+
+/**
+ * Why a daemon that has ended in a maintenance may still run: it was perhaps restarted by hand in a way that proves no
+ * copy. If it counted as stopped, the cluster would start a second one on another node.
+ */
+async function doubtAfterMaintenance(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
+  const isKnown = (await ctx.state.get(SUCCESSOR_KEY)) !== undefined;
+  const doubt = isKnown || ctx.placement?.wasUnmanaged ? await describeSuccessor(spec, ctx) : undefined;
+  if (doubt !== undefined && !isKnown) await ctx.state.set(SUCCESSOR_KEY, "yes");
+  if (doubt === undefined && isKnown) await ctx.state.remove(SUCCESSOR_KEY);
+  return doubt;
 }
 
 /**

@@ -93,6 +93,10 @@ test("PostgreSQL: a server that was started by hand is adopted without a restart
 
     assert.doesNotMatch(await end(one), /\bdb\b/);
     assert.deepEqual(await starts(one, two), before);
+    assert.deepEqual(
+      cluster.watch.events.filter(({ severity }) => severity === "error"),
+      [],
+    );
     await cluster.sh(one, "systole resource move db-clone n2 --yes --wait; systole resource clear db-clone --yes");
     await promotedOn(cluster, one, 2, (node) => node === "n2");
     assert.equal(await sql(two, "TABLE restarted"), "1");
@@ -118,6 +122,25 @@ test("PostgreSQL: a server that was started by hand is adopted without a restart
     await end(one);
     assert.deepEqual(await starts(one), before);
     await eventually(async () => (await sql(two, "TABLE promoted")) === "2", "the replica follows");
+  });
+
+  await t.test("while the resource is unmanaged, the clients do not follow a second primary", async () => {
+    await cluster.sh(one, "systole resource unmanage db-clone --yes --wait");
+    await control(two, "promote");
+    await eventually(async () => {
+      await cluster.client(one).call("checkup", {});
+      return (await cluster.attempt(one, "systole status --check")).code === 2;
+    }, "two primaries are critical");
+
+    await control(one, "stop");
+    await cluster.until("n1 has failed", () => cluster.status(one)?.failures[0]);
+    await cluster.sh(one, "systole resource cleanup db-ip --wait || true");
+    assert.doesNotMatch(await cluster.sh(two, "ip -o address"), /192\.0\.2\.10\//);
+
+    await cluster.sh(one, "systole resource manage db-clone --yes");
+    await promotedOn(cluster, one, 2, (node) => node === "n2");
+    await cluster.sh(one, "systole resource move db-clone n1 --yes --wait; systole resource clear db-clone --yes");
+    await promotedOn(cluster, one, 2, (node) => node === "n1");
   });
 
   await t.test("a replica with a recovery target is restarted", async () => {

@@ -204,6 +204,27 @@ test("stray copies on a standby", { skip }, async (t) => {
     assert.equal(await state(), "MainPID=0\nActiveState=inactive");
   });
 
+  await t.test("a daemon that was restarted with another command gets no second copy", async () => {
+    const script = 'require("http").createServer((_, r) => r.end()).listen(8090, "127.0.0.1")';
+    for (const node of cluster.nodes) await cluster.sh(node, `echo '${script}' | tee /run/first.cjs >/run/second.cjs`);
+    const parameters = `--param program=${process.execPath} --param arguments=/run/first.cjs --param readyUrl=http://127.0.0.1:8090/`;
+    await cluster.sh(n1, `systole resource create http process ${parameters} --wait`);
+    await cluster.sh(n1, "systole resource move http n2 --yes --wait");
+    await onStandby("systole maintenance on --yes --wait; kill $(pgrep -f '^[^ ]* /run/first')");
+    await onStandby(`systemd-run --unit second ${process.execPath} /run/second.cjs`);
+    await eventually(() => onStandby("ss -Hltn | grep 8090"), "it listens");
+
+    await cluster.sh(n1, "systole maintenance off --yes");
+    const activities = () => cluster.status(n1)?.resources.find(({ id }) => id === "http")?.activities ?? [];
+    await cluster.until("its state is unknown", () => activities().find(({ degraded }) => degraded));
+    assert.deepEqual(
+      activities().map(({ node }) => node),
+      ["n2"],
+    );
+    await onStandby("systemctl stop second");
+    await eventually(() => onStandby("pgrep -f '^[^ ]* /run/first'"), "the cluster starts it");
+  });
+
   await t.test("doctor names the lines of fstab that would mount the disk", async () => {
     // For each line, whether `doctor` must name it.
     const lines = {

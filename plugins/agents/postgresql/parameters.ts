@@ -169,6 +169,7 @@ export const permissions = {
   // To find the server that listens there (adoption.ts).
   unix: ["{socket}/.s.PGSQL.*", "/tmp/.s.PGSQL.*", "/run/*/.s.PGSQL.*", "/var/run/*/.s.PGSQL.*"],
   read: [
+    "{dataDirectory}",
     "{dataDirectory}/PG_VERSION",
     "{dataDirectory}/postgresql.auto.conf",
     "{dataDirectory}/standby.signal",

@@ -24,6 +24,11 @@ import { chosenNode } from "./rules.ts";
 const RECHECK_MS = 1_000;
 /** How many lagging replicas the primary lists in its notice (peers.ts). An attribute's size is limited. */
 const MAX_LAGS = 32;
+/** The role is withheld, because the cluster would send the clients to this server. */
+const AWAITS_ADOPTION = {
+  state: "running",
+  degraded: "It was promoted by hand. It gets no clients until the resource is managed again.",
+} as const;
 const PROMOTED_OUTSIDE = { failed: "It was promoted outside the cluster" } as const;
 
 /**
@@ -115,7 +120,7 @@ export function adoptionRecord(
 /**
  * Builds the record that adopts this node's server as the primary, when the record does not name its history. Undefined
  * unless it is the only primary. A successor must also be the operator's choice, and have an unused history; otherwise
- * it must be promoted again, to get a new one.
+ * it must be promoted again, to get a new one. While the resource is unmanaged, the operator has not chosen yet.
  */
 async function adopted(
   ctx: Instance,
@@ -126,7 +131,7 @@ async function adopted(
   if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
   const isSuccessor = record !== undefined && record.primary !== ctx.node;
   const isHistoryUsed = record !== undefined && recordedHistories(record).some((used) => used >= position.history);
-  if (isSuccessor && (chosenNode(record) !== ctx.node || isHistoryUsed)) return undefined;
+  if (isSuccessor && (ctx.placement?.isUnmanaged || chosenNode(record) !== ctx.node || isHistoryUsed)) return undefined;
   return adoptionRecord(record, ctx.node, position, record && parentIn?.(record));
 }
 
@@ -246,6 +251,7 @@ export async function supervise(
   });
 
   if (record !== undefined && record.primary !== ctx.node) {
+    if (ctx.placement?.isUnmanaged) return { record, report: AWAITS_ADOPTION, hasReceiver: false };
     // The cluster demotes an instance that it finds promoted against its plan, but not one that a probe has found so.
     const report = (await promotedNodes(ctx)).includes(ctx.node) ? PROMOTED_OUTSIDE : ({ state: "promoted" } as const);
     return { record, report, hasReceiver: false };

@@ -15,6 +15,7 @@ import type { Timers } from "../../../kernel/driver.ts";
 import { given, groupBy } from "../../../kernel/objects.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { idOf } from "../../../model/cib/elements.ts";
+import { unmanagedPrimitives } from "../../../model/cib/guest-holds.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
 import { placementOn } from "../../../model/cib/placement.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -81,7 +82,7 @@ export interface StrayDeps {
 interface Subject extends Settled {
   readonly instance: string;
   readonly definition: Definition;
-  /** It is in maintenance here, or runs here while another node reports a rival. */
+  /** It is in maintenance here, or runs here while it is unmanaged or another node reports a rival. */
   readonly isWatched: boolean;
 }
 
@@ -236,14 +237,17 @@ export class StrayChecks {
     if (settled === undefined || machine.pendingResources.includes(instance)) return undefined;
 
     const now = moment();
-    const resource = primitivesById(configurationAt(host.cib, now)).get(baseId(instance));
+    const configuration = configurationAt(host.cib, now);
+    const resource = primitivesById(configuration).get(baseId(instance));
     this.#tests ??= {
       isDiscoverable: discoverableOn(host.cib, self.name, now),
       isPaused: pausedOn(host.cib, self.name, now),
     };
     if (resource === undefined) return undefined;
 
-    const isWatched = this.#tests.isPaused(resource) || this.#hasRival(instance, resource, settled.state);
+    const runsUnmanaged = settled.state !== "stopped" && unmanagedPrimitives(configuration).has(resource.id);
+    const isWatched =
+      this.#tests.isPaused(resource) || runsUnmanaged || this.#hasRival(instance, resource, settled.state);
     if ((!isWatched && settled.state !== "stopped") || !this.#tests.isDiscoverable(resource)) return undefined;
     return { instance, ...settled, isWatched, definition: definitionOn(host.cib, resource, self.name, now) };
   }
