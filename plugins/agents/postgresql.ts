@@ -49,7 +49,7 @@ import { wasDiskHung } from "./shared/disks.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { noteNoServer, notePrimary } from "./shared/replication/primary.ts";
+import { CONTESTED, isContested, noteNoServer, notePrimary } from "./shared/replication/primary.ts";
 import { noteNoPrimary } from "./shared/replication/provenance.ts";
 import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
@@ -121,6 +121,7 @@ async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: 
   if (reading?.isPrimary === true) {
     await checkPromotion(ctx);
     await notePrimary(ctx);
+    if (await isContested(ctx)) return CONTESTED;
     if (isRecurring) return await monitorPrimary(ctx, reading);
     // Neither a promotion nor a cleanup repairs damage. `monitorServer` adds it to a report, but not to a bare state.
     return (await isDamaged(ctx)) ? { state: "promoted" } : "promoted";
@@ -129,7 +130,7 @@ async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: 
   await noteNoPrimary(ctx);
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined) return await monitorCandidate(ctx, reading, false);
-  return await monitorFollower(ctx, reading, primary, isRecurring);
+  return await monitorFollower(ctx, reading, primary, isRecurring && !ctx.placement?.isUnmanaged);
 }
 
 /** Whether this primary has stopped cleanly, and is starting as a standby. No election needs its position then. */
@@ -188,7 +189,7 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
   // its timeout, and so would the next promotion.
   if (!isRecurring && ended !== undefined && (await isStartingAfterCleanStop(ctx))) return { failed: ended };
 
-  const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
+  const report = isRecurring && !ctx.placement?.isUnmanaged ? await repairFailedReplay(ctx, ended) : undefined;
   if (report !== undefined) return report;
   return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "PostgreSQL exited"}, and left processes behind` };
 }

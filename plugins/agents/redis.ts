@@ -37,7 +37,7 @@ import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff } from "./shared/replication/link-loss.ts";
 import { switchoverProblem } from "./shared/replication/measurement.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { notePrimary } from "./shared/replication/primary.ts";
+import { CONTESTED, isContested, notePrimary } from "./shared/replication/primary.ts";
 import { noteNoPrimary } from "./shared/replication/provenance.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
 
@@ -65,7 +65,8 @@ async function afterHandover(ctx: Ctx, redis: Connection, reading: Reading): Pro
     if (!(error instanceof NotCommitted)) throw error;
     return false;
   });
-  if (!isSuccessor || (await ctx.schedule.intervalMs()) === 0) return reading;
+  // While the resource is unmanaged, no promotion would follow.
+  if (!isSuccessor || ctx.placement?.isUnmanaged || (await ctx.schedule.intervalMs()) === 0) return reading;
 
   await demote(ctx, redis, reading);
   return await read(redis);
@@ -135,7 +136,7 @@ async function monitorServer(
   return await withServer(ctx, check, () => Math.min(ctx.remainingMs() - reserveMs, endMs - performance.now()));
 }
 
-async function monitorAbsence(ctx: Ctx): Promise<ResourceState> {
+async function monitorAbsence(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const pid = (await strayServer(ctx))?.identity?.pid;
   if (pid === undefined) {
     await examineAbsence(ctx);
@@ -144,6 +145,7 @@ async function monitorAbsence(ctx: Ctx): Promise<ResourceState> {
 
   // Errors are ignored, because the stop examines the server again.
   await withServerBriefly(ctx, (redis) => examineStrayServer(ctx, redis)).catch(() => false);
+  if (await isContested(ctx)) return CONTESTED;
   return { failed: `A server that the cluster has not started runs (pid ${pid})` };
 }
 

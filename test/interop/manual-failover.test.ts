@@ -6,13 +6,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../lab/cluster.ts";
+import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
 const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
 const TWO_NODES = { quorum: { twoNode: true } };
+
+async function addressHolders(cluster: Cluster): Promise<string> {
+  const lists = await Promise.all(cluster.nodes.map((node) => cluster.sh(node, "ip -o address")));
+  return cluster.nodes.flatMap(({ name }, index) => (lists[index].includes("192.0.2.10/") ? name : [])).join();
+}
+
+async function flatStatus(cluster: Cluster): Promise<string> {
+  return (await cluster.sh(cluster.node("n1"), "systole status")).replace(/\s+/g, " ");
+}
+
+/** Waits until the replication record lists the node among those that run a primary. */
+function recordLists(cluster: Cluster, name: string) {
+  const cib = async () => (await cluster.sh(cluster.node("n1"), "systole cib query")).replaceAll("&quot;", "");
+  return eventually(async () => (await cib()).includes(`primaries:[${name}]`), `${name} is listed`);
+}
 
 test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the operator outside of it; no commit is discarded", {
   skip: skip || requires({ pg_ctlcluster: "postgresql" }),
@@ -133,12 +148,19 @@ test("PostgreSQL: a server that was started by hand is adopted without a restart
     }, "two primaries are critical");
 
     await control(one, "stop");
-    await cluster.until("n1 has failed", () => cluster.status(one)?.failures[0]);
-    await cluster.sh(one, "systole resource cleanup db-ip --wait || true");
-    assert.doesNotMatch(await cluster.sh(two, "ip -o address"), /192\.0\.2\.10\//);
+    await eventually(async () => (await addressHolders(cluster)) === "", "the address is withdrawn");
+    await recordLists(cluster, "n2");
 
+    // The former primary returns, and is stopped again.
+    await control(one, "start");
+    await eventually(async () => /Stop one of the two/.test(await flatStatus(cluster)), "the return is noticed");
+    assert.equal(await addressHolders(cluster), "");
+    await control(one, "stop");
+
+    const before = await starts(two);
     await cluster.sh(one, "systole resource manage db-clone --yes");
     await promotedOn(cluster, one, 2, (node) => node === "n2");
+    assert.deepEqual(await starts(two), before);
     await cluster.sh(one, "systole resource move db-clone n1 --yes --wait; systole resource clear db-clone --yes");
     await promotedOn(cluster, one, 2, (node) => node === "n1");
   });
@@ -197,4 +219,41 @@ test("Redis: a primary that was restarted by hand is replaced, and one that refu
   await cluster.sh(one, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
   await set("last");
   assert.equal(await cluster.sh("client", `${cli} -h 192.0.2.10 EXISTS before meanwhile after`), "3");
+});
+
+test("Redis: while the resource is unmanaged, a handover keeps a primary, and two primaries are refused", {
+  skip: skip || requires({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
+}, async (t) => {
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
+  const one = cluster.node("n1");
+  const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
+  const set = (key: string) => eventually(() => cluster.sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
+  const primary = (wanted?: (name: string) => boolean) => promotedOn(cluster, one, 2, wanted, "kv");
+  await followRecipe(cluster, "docs/reference/agents/redis.md");
+  const first = await primary();
+  await set("before");
+
+  await cluster.sh(first, `systole resource unmanage kv-clone --yes --wait; ${cli} FAILOVER`);
+  await eventually(async () => ![first.name, ""].includes(await addressHolders(cluster)), "the address follows");
+  await set("handed-over");
+  await cluster.sh(one, "systole resource manage kv-clone --yes");
+  const second = await primary((name) => name !== first.name);
+
+  await cluster.sh(first, `systole resource unmanage kv-clone --yes --wait; ${cli} REPLICAOF NO ONE`);
+  await set("meanwhile");
+  await cluster.sh(second, `${cli} SHUTDOWN`);
+  await eventually(
+    () => cluster.sh(second, `runuser -u redis -- redis-server /etc/redis/redis.conf; ${cli} PING`),
+    "a server",
+  );
+  await eventually(async () => {
+    await cluster.client(one).call("checkup", {});
+    return /two primaries/.test(await flatStatus(cluster));
+  }, "two primaries are reported");
+  assert.notEqual((await cluster.attempt(one, "systole resource manage kv-clone --yes")).code, 0);
+
+  await cluster.sh(first, `${cli} SHUTDOWN NOSAVE`);
+  await cluster.sh(one, "systole resource manage kv-clone --yes");
+  await set("after");
+  assert.equal(await cluster.sh("client", `${cli} -h 192.0.2.10 EXISTS before handed-over meanwhile after`), "4");
 });

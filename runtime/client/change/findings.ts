@@ -80,9 +80,14 @@ export async function findingsIn(after: Element, resumed: readonly string[], ask
   ]);
 
   // What runs twice depends on all results, whatever stays on record.
-  const seen = probed.flatMap((one) => probeEdits(cluster, { ...one, probe: "replaces" }));
+  const seen = probed.flatMap((one) => probeEdits(cluster, { ...one, probe: "replaces", result: claimOf(one) }));
   const ids = new Set(uncertain.map(({ instance }) => instance.primitive.id));
   return { cib, gaps: gaps.sort(), doubles: doublesIn(readCluster(edited(after, seen), options), ids) };
+}
+
+/** A primary whose probe fails may still be one. */
+function claimOf({ result, fact }: Probed): number {
+  return result === OCF.genericError && fact.role === "Promoted" ? OCF.promoted : result;
 }
 
 function edited(cib: Element, edits: readonly CibEdit[]): Element {

@@ -29,6 +29,10 @@ const AWAITS_ADOPTION = {
   state: "running",
   degraded: "It was promoted by hand. It gets no clients until the resource is managed again.",
 } as const;
+export const CONTESTED = {
+  state: "running",
+  degraded: "Another copy was promoted by hand meanwhile. Stop one of the two.",
+} as const;
 const PROMOTED_OUTSIDE = { failed: "It was promoted outside the cluster" } as const;
 
 /**
@@ -92,6 +96,18 @@ export async function noteNoServer(ctx: Instance): Promise<void> {
 
 async function promotedNodes({ cluster }: Instance): Promise<readonly string[]> {
   return (await cluster.instances()).filter(({ role }) => role === "promoted").map(({ node }) => node);
+}
+
+/**
+ * Whether the recorded primary has returned, while the resource is unmanaged, beside a copy that was promoted in its
+ * absence. Only the operator knows which is current, so a recurring monitor reports `CONTESTED`, and clients get neither.
+ */
+export async function isContested(ctx: Instance): Promise<boolean> {
+  if (!ctx.placement?.isUnmanaged || (await ctx.schedule.intervalMs()) === 0) return false;
+
+  const record = await readRecord(ctx.record);
+  const hasRival = record?.primary === ctx.node && record.primaries?.some((node) => node !== ctx.node) === true;
+  return hasRival && !(await promotedNodes(ctx)).includes(ctx.node);
 }
 
 /** The record of a server that is the primary without an election. `parent`: where its history has left the record's. */

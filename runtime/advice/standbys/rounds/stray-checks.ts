@@ -245,10 +245,11 @@ export class StrayChecks {
     };
     if (resource === undefined) return undefined;
 
-    const runsUnmanaged = settled.state !== "stopped" && unmanagedPrimitives(configuration).has(resource.id);
+    const isStopped = settled.state === "stopped" && !settled.hasFailed;
+    const runsUnmanaged = !isStopped && unmanagedPrimitives(configuration).has(resource.id);
     const isWatched =
       this.#tests.isPaused(resource) || runsUnmanaged || this.#hasRival(instance, resource, settled.state);
-    if ((!isWatched && settled.state !== "stopped") || !this.#tests.isDiscoverable(resource)) return undefined;
+    if ((!isWatched && !isStopped) || !this.#tests.isDiscoverable(resource)) return undefined;
     return { instance, ...settled, isWatched, definition: definitionOn(host.cib, resource, self.name, now) };
   }
 
@@ -294,7 +295,9 @@ export class StrayChecks {
     const state = stateOf(finding, subject);
     const hasRival = state !== undefined && subject.isWatched && contested.includes(state);
     const isUnexpected = subject.state === "stopped" && finding.state === "running";
-    if ((state === subject.state && !hasRival) || (isUnexpected && this.#belongsToAnother(definition))) {
+    // The status keeps showing a failure, unless the failed copy has a rival.
+    const isAsRecorded = state === subject.state || (state !== undefined && subject.hasFailed);
+    if ((isAsRecorded && !hasRival) || (isUnexpected && this.#belongsToAnother(definition))) {
       this.#suspects.delete(instance);
       this.#found.delete(instance);
     } else if (state !== undefined) {

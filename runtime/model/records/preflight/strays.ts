@@ -42,19 +42,20 @@ export interface Settled {
   readonly state: SightedState;
   /** Of the last operation that could have changed the state. */
   readonly callId: number;
+  readonly hasFailed: boolean;
 }
 
-/** Undefined if the instance has failed, has a pending operation, or takes part in a live migration. */
+/** Undefined if the instance has a pending operation, or takes part in a live migration. */
 export const settledIn = memoize((history: Element): Settled | undefined => {
   if (AWAITS_MIGRATION in history.attributes || FAILED_MIGRATION in history.attributes) return undefined;
 
   const { role, failed } = readHistory(history, "", HISTORY_CONTEXT).activity;
   const last = entriesOf(history).findLast(({ operation, intervalMs }) => intervalMs === 0 && operation !== "notify");
-  if (last === undefined || last.callId < 0 || failed) return undefined;
+  if (last === undefined || last.callId < 0) return undefined;
 
-  const { callId } = last;
-  if (role !== "Stopped") return { state: role === "Promoted" ? "promoted" : "running", callId };
-  return last.operation === "stop" || isProbe(last) ? { state: "stopped", callId } : undefined;
+  const known = { callId: last.callId, hasFailed: failed };
+  if (role !== "Stopped") return { state: role === "Promoted" ? "promoted" : "running", ...known };
+  return failed || last.operation === "stop" || isProbe(last) ? { state: "stopped", ...known } : undefined;
 });
 
 /**
@@ -69,6 +70,6 @@ export function straysIn(state: Element | undefined): Stray[] {
   return recorded.filter(({ instance, callId }) => {
     const history = histories.get(instance);
     const settled = history && settledIn(history);
-    return settled?.state === "stopped" && settled.callId === callId;
+    return settled?.state === "stopped" && !settled.hasFailed && settled.callId === callId;
   });
 }
