@@ -362,8 +362,8 @@ export interface Placement {
    */
   readonly isUnmanaged: boolean;
   /**
-   * Set while the resource is unmanaged or in maintenance, and in the first operation afterwards. What the agent finds
-   * may then be an administrator's deliberate work.
+   * Set while the resource is unmanaged or in maintenance, and in the probes and the first operation afterwards, but
+   * not in the monitor that verifies that operation. What the agent finds may then be an administrator's work.
    */
   readonly wasUnmanaged?: true;
   /**

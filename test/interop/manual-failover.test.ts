@@ -5,6 +5,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { problemsOf } from "../../runtime/advice/checks/status.ts";
+import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
@@ -17,10 +19,6 @@ const TWO_NODES = { quorum: { twoNode: true } };
 async function addressHolders(cluster: Cluster): Promise<string> {
   const lists = await Promise.all(cluster.nodes.map((node) => cluster.sh(node, "ip -o address")));
   return cluster.nodes.flatMap(({ name }, index) => (lists[index].includes("192.0.2.10/") ? name : [])).join();
-}
-
-async function flatStatus(cluster: Cluster): Promise<string> {
-  return (await cluster.sh(cluster.node("n1"), "systole status")).replace(/\s+/g, " ");
 }
 
 /** Waits until the replication record lists the node among those that run a primary. */
@@ -152,8 +150,10 @@ test("PostgreSQL: a server that was started by hand is adopted without a restart
     await recordLists(cluster, "n2");
 
     // The former primary returns, and is stopped again.
+    const since = cluster.watch.events.length;
     await control(one, "start");
-    await eventually(async () => /Stop one of the two/.test(await flatStatus(cluster)), "the return is noticed");
+    await recordLists(cluster, "n1,n2");
+    await cluster.event("its monitor", since, { code: "monitor-failed", node: "n1", resource: "db" });
     assert.equal(await addressHolders(cluster), "");
     await control(one, "stop");
 
@@ -248,7 +248,9 @@ test("Redis: while the resource is unmanaged, a handover keeps a primary, and tw
   );
   await eventually(async () => {
     await cluster.client(one).call("checkup", {});
-    return /two primaries/.test(await flatStatus(cluster));
+    return problemsOf(statusOfReport(await cluster.client(one).call("status", {}))).some(
+      ({ code }) => code === "stray-copy",
+    );
   }, "two primaries are reported");
   assert.notEqual((await cluster.attempt(one, "systole resource manage kv-clone --yes")).code, 0);
 

@@ -87,10 +87,18 @@ export function replay(entries: readonly Entry[], policy: Policy): Readonly<Repl
     else if (policy.hasExpired(entry)) state.expired.push(entry);
     else if (verdict === "unusable") applyUnusable(state, entry);
     else applyFailure(state, entry, policy.recoveryOf(entry));
+
+    if (!policy.managed && verdict === "failed" && isDemotedByHand(entry)) state.role = "Started";
   }
 
   if (policy.promotable && state.role === "Started") state.role = "Unpromoted";
   return state;
+}
+
+/** The monitor of a primary has found it running unpromoted. Unless the resource is managed, nothing may rely on it. */
+function isDemotedByHand(entry: Entry): boolean {
+  const isOfPrimary = entry.operation === "monitor" && entry.expected === OCF.promoted;
+  return isOfPrimary && hasAnswered(entry) && plainResult(entry) === OCF.ok;
 }
 
 /** A missing agent excludes the node even with on-fail=ignore. */

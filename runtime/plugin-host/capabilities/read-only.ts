@@ -77,8 +77,8 @@ function withPassingAdoption(daemon: GrantedDaemon): GrantedDaemon {
 
 /**
  * A read-only context for a function that notes what it sees, as a monitor may. What it writes to `ctx.state`, and a
- * copy that it adopts, last only for the call. Its attributes, scores and rechecks are dropped. Every other change is
- * refused.
+ * copy that it adopts, last only for the call. Its attributes, scores, rechecks and warnings are dropped. Every other
+ * change is refused.
  */
 export function tracelessContext(context: HostContext): HostContext {
   const { state, attributes, schedule, promotionScore } = context;
@@ -89,6 +89,7 @@ export function tracelessContext(context: HostContext): HostContext {
 
   return {
     ...readOnly,
+    log: { ...context.log, info() {}, warn() {} },
     ...(readOnly.daemon && { daemon: withPassingAdoption(readOnly.daemon) }),
     state: {
       get: async (key) => (written.has(key) ? written.get(key) : await state.get(key)),

@@ -403,7 +403,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       state.wasUnmanaged ||= placement?.isUnmanaged === true;
       const isAfterCrash = this.#leftByCrash.has(resource.id) && isProbeOperation(operation);
       const marked = isAfterCrash ? { ...operation, meta: { ...operation.meta, [CRASH_PROBE]: "true" } } : operation;
-      const call = withPlacement(agentCall(id, marked, next.verb, next.timeoutMs), placement, state.wasUnmanaged);
+      // A read-back sees the cluster's own work.
+      const isReadBack = next.verb === "monitor" && operation.action !== "monitor";
+      const wasUnmanaged = state.wasUnmanaged && !isReadBack;
+      const call = withPlacement(agentCall(id, marked, next.verb, next.timeoutMs), placement, wasUnmanaged);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }

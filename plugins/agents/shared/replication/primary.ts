@@ -107,7 +107,8 @@ export async function isContested(ctx: Instance): Promise<boolean> {
 
   const record = await readRecord(ctx.record);
   const hasRival = record?.primary === ctx.node && record.primaries?.some((node) => node !== ctx.node) === true;
-  return hasRival && !(await promotedNodes(ctx)).includes(ctx.node);
+  // It has withdrawn its notice when it was found stopped.
+  return hasRival && (await readNotice(ctx, ctx.node)) === undefined;
 }
 
 /** The record of a server that is the primary without an election. `parent`: where its history has left the record's. */

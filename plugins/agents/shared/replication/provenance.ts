@@ -85,14 +85,9 @@ export async function noteRunningPrimary(ctx: Instance, isPrimary: boolean): Pro
   );
 }
 
-/**
- * Called by a monitor that finds no primary here. The monitor that verifies the cluster's own demotion or stop does not
- * count.
- */
+/** Called by a monitor that finds no primary here. */
 export async function noteNoPrimary(ctx: Instance): Promise<void> {
-  // Once the resource is managed again, a single monitor (interval 0) is such a verification.
-  if (!wasUnmanaged(ctx) || (!ctx.placement?.isUnmanaged && (await ctx.schedule.intervalMs()) === 0)) return;
-  await noteRunningPrimary(ctx, false);
+  if (wasUnmanaged(ctx)) await noteRunningPrimary(ctx, false);
 }
 
 /**
