@@ -68,15 +68,20 @@ test("at the end of maintenance, the only running primary wins the election, and
   }
 });
 
-test("a primary that a later probe in the maintenance finds stopped is not adopted", async () => {
-  const server = await promotedByHand();
-  await spec.monitor(server.context(IN_MAINTENANCE, 0));
-  await server.context().daemon.stop();
+test("a primary that a later probe finds stopped is not adopted, unless the cluster has stopped it", async () => {
+  for (const [placement, expected] of [
+    [IN_MAINTENANCE, undefined],
+    [AFTER_MAINTENANCE, undefined],
+    // The read-back of the cluster's own stop.
+    [{}, ["node1"]],
+  ] as const) {
+    const server = await promotedByHand();
+    await spec.monitor(server.context(IN_MAINTENANCE, 0));
+    await server.context().daemon.stop();
 
-  await spec.monitor(server.context(AFTER_MAINTENANCE, 0));
-  assert.deepEqual(server.stored().primaries, ["node1"], "the read-back of the cluster's own stop");
-  await spec.monitor(server.context(IN_MAINTENANCE, 0));
-  assert.equal(server.stored().primaries, undefined);
+    await spec.monitor(server.context(placement, 0));
+    assert.deepEqual(server.stored().primaries, expected);
+  }
 });
 
 test("a primary that was stopped by hand loses its score at the next probe, so that its successor keeps the role", async () => {

@@ -34,6 +34,20 @@ test("the first operation after maintenance calls the agent with wasUnmanaged; a
   }
 });
 
+test("after the coordinator's word of a maintenance, the probe and the stop are told, but not the read-back", () => {
+  const harness = new Harness();
+  harness.placement = MANAGED;
+  harness.give({ type: "history-clear", resource: "web", wasUnmanaged: true });
+  harness.run(operation("monitor"));
+  harness.state("running");
+  harness.run(operation("stop"));
+  harness.answer({ outcome: "done" });
+  harness.state("stopped");
+
+  const calls = harness.calls.map((call) => `${call.verb} ${placementOf(call).wasUnmanaged ?? false}`);
+  assert.deepEqual(calls, ["monitor true", "stop true", "monitor false"]);
+});
+
 test("a stop after which the service stays failed is repeated once, and one after which it still runs is not", () => {
   for (const [state, stops] of [
     ["failed", 2],
