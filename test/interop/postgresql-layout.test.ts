@@ -18,7 +18,7 @@ const SETTINGS = "/etc/postgresql/15/main/conf.d/systole.conf";
 const SPACE = "/srv/disk/space";
 const WAL = "/srv/disk/wal";
 
-test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is noticed", {
+test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is adopted", {
   skip,
 }, async (t) => {
   const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
@@ -89,12 +89,9 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
     "the new value",
   );
   strays.set(two, await restartByHand(two));
-  await cluster.sh(one, "systole maintenance off --yes");
-  for (const [node, pid] of strays)
-    await eventually(
-      async () => (await cluster.attempt(node, `test -e /proc/${pid}/cwd`)).code !== 0,
-      "the server's end",
-    );
+  await cluster.sh(one, "systole maintenance off --yes --wait");
+  await promotedOn(cluster, one, 2);
+  for (const [node, pid] of strays) assert.equal(await cluster.sh(node, `head -1 ${DATA}/postmaster.pid`), pid);
   for (const node of cluster.nodes) await hasRows(node);
   for (const node of cluster.nodes) await eventually(async () => (await connections(node)) === "50", "the lower limit");
 });

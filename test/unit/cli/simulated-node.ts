@@ -79,6 +79,11 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
       await client.call("cib-change", { change });
       return cluster.change(change);
     },
+    "agent-request"(request) {
+      if (request.call.verb !== "monitor") return client.call("agent-request", request);
+      const { services } = cluster.nodes.find(({ name }) => name === request.node) ?? cluster.node(1);
+      return { outcome: "done", text: services.get(request.resource) ?? "stopped" };
+    },
     request({ request }) {
       cluster.input(1, { type: "request", request });
       cluster.run(SETTLE_MS, () => cluster.answers.has(request.id));
