@@ -87,4 +87,13 @@ test("a reloadable parameter reaches the monitor and the stop, and disturbs no i
   assert.deepEqual(await plannedVerbs("port=2"), ["Restart", "Restart"]);
   await run("resource restart db --node n2");
   assert.deepEqual(takeCalls(), ["", "stop3 start3"]);
+
+  // The probes at the end of a maintenance keep what has changed meanwhile.
+  const callsAfterMaintenance = async (parameter: string): Promise<string[]> => {
+    for (const line of ["maintenance on", `resource update db --param ${parameter}`, "maintenance off --yes --wait"])
+      await run(line);
+    return takeCalls();
+  };
+  assert.deepEqual(await callsAfterMaintenance("limit=4"), ["", ""]);
+  assert.deepEqual(await callsAfterMaintenance("port=2"), ["demote4 stop4 start4 promote4", "stop4 start4"]);
 });

@@ -4,11 +4,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest } from "../../../runtime/kernel/messages.ts";
+import type { AgentCall, AgentOutcome } from "../../../runtime/services/calls.ts";
 import type { NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { Cluster, EPOCH_MS } from "../services/cluster.ts";
 import { type CommandResult, FakeNode, systole } from "./fake-node.ts";
@@ -19,18 +21,32 @@ export const SETTLE_MS = 3_000;
 export class FaultyCluster extends Cluster {
   /** "start web n2", "stop web", "device" */
   readonly faults = new Set<string>();
+  readonly #startedWith = new Map<string, AgentCall["parameters"]>();
 
   constructor(resources: string, constraints = "") {
     const options = `<cluster_property_set id="options"><nvpair id="fencing" name="stonith-enabled" value="false"/></cluster_property_set>`;
     const sections = `<resources>${resources}</resources><constraints>${constraints}</constraints>`;
     super(2, `<crm_config>${options}</crm_config><nodes/>${sections}`);
-    this.onAgentCall = (node, { verb, resource: { id } }) =>
-      [verb, `${verb} ${id}`, `${verb} ${id} ${node}`].some((fault) => this.faults.has(fault))
+    this.onAgentCall = (node, call) =>
+      [call.verb, `${call.verb} ${call.resource.id}`, `${call.verb} ${call.resource.id} ${node}`].some((fault) =>
+        this.faults.has(fault),
+      )
         ? { outcome: "error", code: "generic", reason: "the disk is on fire" }
-        : undefined;
+        : this.#outdatedProbe(node, call);
     this.start(1, 2);
     this.view([1, 2]);
     this.run(SETTLE_MS);
+  }
+
+  /** Like a start record, lets a probe report a service that runs with former parameters. */
+  #outdatedProbe(node: string, { verb, resource, parameters, intervalMs }: AgentCall): AgentOutcome | undefined {
+    const key = `${resource.id} ${node}`;
+    if (verb === "start" || verb === "reload") this.#startedWith.set(key, parameters);
+
+    const started = this.#startedWith.get(key);
+    const state = this.nodes.find(({ name }) => name === node)?.services.get(resource.id);
+    if (verb !== "monitor" || intervalMs > 0 || !state || !started || isDeepStrictEqual(started, parameters)) return;
+    return { outcome: "state", state: "failed", outdated: { parameters: started, state } };
   }
 
   get cib() {

@@ -62,6 +62,8 @@ async function cluster(t: TestContext, setup: Setup = {}) {
   node.described = [{ ...other, name: "pair", reference: "ocf:systole:pair", verbs, actions }];
   const agentRequests: ApiParams<"agent-request">[] = [];
   node.askAgent = (request) => {
+    if (request.call.verb === "monitor")
+      return { outcome: "done", text: request.node === "n1" ? "promoted" : "running" };
     agentRequests.push(request);
     return answer;
   };
