@@ -112,8 +112,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#abortMigration(input.resource, input.operationKey, nowMs);
         break;
       case "history-clear":
-        if (input.wasUnmanaged) this.#stateOf(input.resource).wasUnmanaged = true;
         this.#clear(input.resource, nowMs);
+        if (input.wasUnmanaged) this.#stateOf(input.resource).wasUnmanaged = true;
         if (input.release) this.#release(input.resource, nowMs);
         break;
       case "operation-noted":
@@ -283,7 +283,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#results.clearHistory(state);
     state.observed = undefined;
     state.unknownSinceMs = undefined;
-    if (isIdle(state) && !state.active && !state.wasUnmanaged) this.#resources.delete(resource);
+    if (isIdle(state) && !state.active) this.#resources.delete(resource);
   }
 
   /**

@@ -48,10 +48,16 @@ export function uncertainFacts(cluster: Cluster, resumed: readonly string[]): Un
   return cluster.instances.filter(isService).flatMap((instance) => {
     const isEverywhere = isAll || resumed.includes(instance.primitive.id) || movable.has(instance.primitive);
     return instance.facts
-      .filter((fact) => fact.node.presence === "online" && fact.history !== undefined)
+      .filter((fact) => canProbe(cluster, fact) && fact.history !== undefined)
       .filter((fact) => isEverywhere || isOnResumed(fact))
       .map((fact) => ({ instance, fact, probe: probeOf(fact) }));
   });
+}
+
+/** A guest that was left running counts as online, but has no connection. It keeps its histories. */
+function canProbe({ links }: Cluster, { node }: Fact): boolean {
+  const isUp = (fact: Fact) => fact.node.presence === "online" && fact.failed === undefined;
+  return node.presence === "online" && (links.get(node)?.connection.active.some(isUp) ?? true);
 }
 
 function isService({ primitive, service }: Instance): boolean {

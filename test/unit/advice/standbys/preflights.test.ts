@@ -97,6 +97,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
     plugins,
     machine: node,
     clusterKey: () => new Uint8Array(32),
+    collectPending: async () => ({ resources: [], complete: true }),
     onError: assert.ifError,
     secrets: { redact: (text) => text.replace("hunter22", "") },
     timers: { after, nowMs: () => nowMs },
