@@ -80,7 +80,7 @@ export default defineResourceAgent({
       );
     if (!(await isDurable()) || !(await adoptCopy(ctx, stray.identity))) return { failed: describeStray(stray) };
 
-    // It has read the configuration anew.
+    // It has read the configuration again.
     await ctx.state.remove(LAYOUT);
     return await serverHealth(ctx);
   },

@@ -43,7 +43,7 @@ export class RejoinGrace {
   }
 
   /**
-   * Begins to wait for members that have left by a restart. A further restart does not begin the wait anew. The loss of
+   * Begins to wait for members that have left by a restart. A further restart does not prolong the wait. The loss of
    * any other member ends it, because it would delay that member's fence.
    *
    * `mayKeepServices`: this node may keep its services for a while without quorum, because a majority would have a
