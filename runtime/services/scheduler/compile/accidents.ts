@@ -47,8 +47,7 @@ function warnings<Relation extends { readonly origin: Origin }>(
   return [...texts].map(([id, text]) => warningIn(id, code, `Constraint "${id}" ${text}${ending}`));
 }
 
-const ENFORCED =
-  ". Pacemaker and Systole 0.2 do not always do that. Before a migration or an upgrade, remove it if that is not wanted.";
+const ENFORCED = ". Pacemaker does not always do that. Before a migration, remove it if that is not wanted.";
 
 export function accidentsIn({ services, locations, colocations, ticketDependencies }: Relations): PlanRemark[] {
   return [
