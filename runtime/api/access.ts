@@ -85,7 +85,7 @@ export function identifyPeer(socket: Socket, access: Access): Peer | undefined {
 }
 
 /** The credentials of the connected process, if the system provides them. */
-export function peerCredentials(socket: Socket): PeerCredentials | undefined {
+function peerCredentials(socket: Socket): PeerCredentials | undefined {
   const handle: unknown = Reflect.get(socket, "_handle");
   const descriptor: unknown = typeof handle === "object" && handle !== null ? Reflect.get(handle, "fd") : undefined;
   return typeof descriptor === "number" && descriptor >= 0 ? socketPeer(descriptor) : undefined;

@@ -33,7 +33,6 @@ import {
   identifyPeer,
   type Peer,
   type Pool,
-  peerCredentials,
   socketGroups,
   withoutSecrets,
 } from "./access.ts";
@@ -41,7 +40,6 @@ import type { AclGate } from "./acl/gate.ts";
 import type { Call, HandledMethod } from "./acl/limited.ts";
 import { AclSession } from "./acl/session.ts";
 import { auditedClaim, auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
-import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, SHORT_REQUEST_BYTES, type SlotHolder, type SlotLimits } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
@@ -170,7 +168,6 @@ class Client implements EventListener, SlotHolder {
   readonly #reader = new LineReader(API_LIMITS.requestBytes);
   readonly #slots: ClientSlots<Client>;
   readonly #throttle: ReadThrottle;
-  readonly #level: ClientLevel;
   readonly #acls: AclSession;
   readonly #receiving = concurrencyLimit(1);
   readonly #sending = concurrencyLimit(1);
@@ -203,7 +200,6 @@ class Client implements EventListener, SlotHolder {
     this.#options = options;
     this.#slots = slots;
     this.#throttle = throttle;
-    this.#level = new ClientLevel(() => runsCommand(peerCredentials(socket)?.pid));
     socket.on("data", (bytes) => this.#receive(bytes));
     socket.on("end", () => this.#onClosing());
     socket.on("error", () => this.end());
@@ -376,19 +372,18 @@ class Client implements EventListener, SlotHolder {
   }
 
   /** Never rejects. */
-  async #request({ id, method, params, featureLevel }: RequestLine, caller: Caller): Promise<void> {
+  async #request({ id, method, params }: RequestLine, caller: Caller): Promise<void> {
     if (this.#inFlight >= API_LIMITS.requestsInFlight) {
       const text = `${API_LIMITS.requestsInFlight} requests of this client are pending. Wait for a response first.`;
       return this.#fail(id, new SystoleError("too-many-requests", text));
     }
 
     this.#inFlight += 1;
-    this.#level.observe(method, featureLevel);
     let outcome: string;
     try {
       const result = await this.#call(method, params ?? {}, caller);
       outcome = auditedOutcome(result);
-      await this.#reply({ id, result: await this.#level.narrowResult(method, result) }, caller);
+      await this.#reply({ id, result }, caller);
     } catch (error) {
       const failure = this.#toSystoleError(error, method);
       outcome = failure.code;
@@ -473,10 +468,8 @@ class Client implements EventListener, SlotHolder {
   }
 
   #push(push: Push): void {
-    const known = this.#level.narrowPush(push);
-    if (known === undefined) return;
     if (this.#socket.writableLength > API_LIMITS.pushBacklogBytes) this.#dropped += 1;
-    else this.#send(known);
+    else this.#send(push);
   }
 
   #drained(): void {

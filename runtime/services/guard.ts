@@ -29,7 +29,6 @@ import { rosterOf } from "../model/records/roster.ts";
 import {
   CLUSTER_SECRET,
   keepSafetyState,
-  PLUGIN_LOCK,
   recordName,
   type SafetyRecord,
   safetyChanges,
@@ -87,22 +86,14 @@ function guardConfiguration(
   );
   if (forbidden !== undefined) return `Only the cluster writes ${recordName(forbidden)}. ${forbidden.kind.instead}`;
 
-  // Every other record keeps its value, unless it was edited directly, its node is removed, or it is the plugin lock
-  // in an undo.
+  // Every other record keeps its value, unless it was edited directly or its node is removed.
   const isOfRemovedNode = ({ node }: SafetyRecord) =>
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
-  const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
-  const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
+  const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record);
   const kept = withoutEndedLifetimes(keepSafetyState(wanted, previous, mayChange).cib);
   const completed = withNewResources(previous, withActivations(previous, withBindingsFollowing(previous, kept)));
   return withoutOutdatedResults(previous, withCreations(previous, completed, epochMs));
 }
-
-/**
- * Recognizes a `cib undo` by its reason. Kept for clients up to feature level 4, which send only a whole configuration,
- * so that nothing else distinguishes the request from `cib apply`.
- */
-const UNDO_OF_OLDER_CLIENT = /(^| \()undo of change \d+: /;
 
 /**
  * True if `cluster stop` is in effect (its property set, the hold, exists), and keeps all services stopped. That

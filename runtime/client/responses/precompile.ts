@@ -28,7 +28,7 @@ function shapeSource(shape: Shape | undefined): string {
   if (shape.type === "union") return `either(${shape.variants.map(shapeSource).join()})`;
 
   const members = [...shape.members].map(([name, inner]) => `${JSON.stringify(name)}: ${shapeSource(inner)}`).join();
-  return shape.isClosed ? `closed("", {${members}})` : `open({${members}})`;
+  return shape.isClosed ? `closed({${members}})` : `open({${members}})`;
 }
 
 function compilerSource(name: string, schema: TSchema): string {

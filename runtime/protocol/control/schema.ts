@@ -4,8 +4,7 @@
 // `hello` first. Each line from a client is a request, and gets one response line with the same id. A subscribed client
 // also gets pushes.
 //
-// A response may gain optional members: clients ignore unknown ones, and older clients never get them
-// (client-level.ts).
+// A response may gain optional members, because clients ignore unknown ones (shape.ts).
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -431,7 +430,7 @@ export const requestLineSchema = Type.Object({
   id: count,
   method: Type.String({ maxLength: 64 }),
   params: Type.Optional(Type.Unknown()),
-  /** The client's level. Send it only to a node that has stated its own: older ones close the connection. */
+  /** The client's level. No response depends on it. */
   featureLevel: Type.Optional(count),
 });
 

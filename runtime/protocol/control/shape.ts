@@ -1,6 +1,4 @@
-// Describes what one release knows of a response, and narrows a newer response to that.
-// The server narrows for old clients, which validate strictly (released.ts), and a client narrows the responses of a
-// newer node.
+// Describes what this release knows of a response, so that a client can narrow the response of a newer node to that.
 
 import { isRecord } from "../../kernel/objects.ts";
 
@@ -12,16 +10,14 @@ export type Shape =
 
 type Members = Readonly<Record<string, Shape | undefined>>;
 
-/** An object with exactly these members. `plain` lists those that have no shape, separated by spaces. */
-export function closed(plain: string, shaped: Members = {}): Shape {
-  const names = plain.split(" ").filter((name) => name !== "");
-  const members = new Map([...names.map((name) => [name, undefined] as const), ...Object.entries(shaped)]);
-  return { type: "object", members, isClosed: true };
+/** An object with exactly these members. */
+export function closed(members: Members): Shape {
+  return { type: "object", members: new Map(Object.entries(members)), isClosed: true };
 }
 
 /** An object that may have more members. */
-export function open(shaped: Members): Shape {
-  return { type: "object", members: new Map(Object.entries(shaped)), isClosed: false };
+export function open(members: Members): Shape {
+  return { type: "object", members: new Map(Object.entries(members)), isClosed: false };
 }
 
 export function oneOf(...values: readonly string[]): Shape {
@@ -65,7 +61,7 @@ export function narrow(shape: Shape | undefined, value: unknown, member = ""): u
 }
 
 /** The variant that matches the value, if any. */
-export function variantOf(union: Shape, value: unknown): Shape | undefined {
+function variantOf(union: Shape, value: unknown): Shape | undefined {
   if (union.type !== "union" || !isRecord(value)) return undefined;
   const contradicts = ([name, shape]: [string, Shape | undefined]): boolean =>
     shape?.type === "enum" && shape.values.length === 1 && shape.values[0] !== value[name];
@@ -87,5 +83,5 @@ export function shapeOf(schema: unknown): Shape | undefined {
   }
   if (!isRecord(properties)) return undefined;
   const members = Object.fromEntries(Object.entries(properties).map(([name, inner]) => [name, shapeOf(inner)]));
-  return additionalProperties === false ? closed("", members) : open(members);
+  return additionalProperties === false ? closed(members) : open(members);
 }

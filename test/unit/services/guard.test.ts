@@ -98,7 +98,7 @@ describe("a configuration that replaces the running one", () => {
 describe("undo", () => {
   const mark = pair("systole-cut-off", "4");
 
-  it("takes a plugin change back, also from a client of an earlier release", () => {
+  it("takes a plugin change back", () => {
     const lock = (value?: string) => cibOf(value === undefined ? "" : pair(LOCK, value), mark);
     for (const [was, is] of [
       ["a", "b"],
@@ -107,7 +107,6 @@ describe("undo", () => {
     ]) {
       const [before, now] = [lock(was), lock(is)];
       assert.deepEqual(after(now, editsOf(undoEdits(7, { before, after: now, now }))), records(before));
-      assert.deepEqual(after(now, replaceWith(before), { why: "undo of change 7: plugin update" }), records(before));
     }
   });
 
