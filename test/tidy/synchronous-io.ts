@@ -80,7 +80,6 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
   "the standard error stream": ["node/node-process.ts"],
   "a socket's descriptor": ["os/files/unix-socket.ts"],
   "anything, because it runs in another process": [
-    "api/tool-client/ask.ts",
     "os/files/helper-main.ts",
     "os/group-name.ts",
     "os/programs/spawner/main.ts",

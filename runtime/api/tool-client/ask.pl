@@ -1,5 +1,5 @@
 # Forwards a call of one of Pacemaker's tools to the node: "cluster-tool" of the control API (runtime/protocol/control/schema.ts). What the node does
-# not run goes to the program. ask.ts does the same where there is no Perl.
+# not run goes to the program. runtime/pacemaker-tools/relay.ts does the same where there is no Perl.
 #
 # It loads no module, not even "strict": the module Socket alone takes eight times as long as everything else. So all texts go as bytes in
 # hexadecimal, and the numbers of Linux stand here.
@@ -46,7 +46,7 @@ while ($question ne '') {
 
 while (my $line = <$node>) {
   next if $line =~ /^\{"push"/;
-  # The last two: a read-only user, and a node of an older release.
+  # The last two: a read-only user, and more arguments than the node accepts.
   run_program() if $line =~ /"error":\{"code":"(needs-process|not-allowed|request-invalid)"/;
   fail("The Systole node refused the request: $1") if $line =~ /"error":.*"message":"(.*)"/;
   my ($code) = $line =~ /"code":(\d+)/;

@@ -18,4 +18,4 @@ other_root=
 case " $*" in *" --list-ocf-a"*) other_root=${OCF_ROOT#/usr/lib/ocf} ;; esac
 if [ -n "$CIB_file$CIB_shadow$CIB_port$CIB_user$other_root" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
 if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "$javascript" "$program" "${0##*/}" "$@"; fi
-exec "$javascript" "$directory/ask.cjs" "$program" "${0##*/}" "$@"
+exec "$javascript" "$program" --relay "${0##*/}" "$@"

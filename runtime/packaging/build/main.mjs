@@ -6,6 +6,7 @@ import {
   copyFileSync,
   cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -104,16 +105,7 @@ const MODULE_OPTIONS = {
 async function writeTools() {
   const client = join(ROOT, "runtime/api/tool-client");
   const folder = join(STAGING, "cluster-tools");
-  await build({
-    ...OPTIONS,
-    entryPoints: [join(client, "ask.ts")],
-    outdir: folder,
-    outExtension: { ".js": ".cjs" },
-    format: "cjs",
-    minify: true,
-    sourcemap: false,
-    banner: {},
-  });
+  mkdirSync(folder, { recursive: true });
   copyFileSync(join(client, "ask.pl"), join(folder, "ask.pl"));
   const { TOOLS } = await tsImport("../../pacemaker-tools/tools.ts", import.meta.url);
   for (const name of Object.keys(TOOLS)) {

@@ -11,21 +11,36 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { onTerminal } from "../terminal.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-tools-"));
 const path = join(directory, "control.sock");
 const CLIENT = join(import.meta.dirname, "../../../runtime/api/tool-client");
-/** Stands in for the full program, to which a client falls back. It prints its arguments, and exits with 9. */
+/** Stands in for the full program, to which Perl falls back. It prints its arguments, and exits with 9. */
 const PROGRAM = join(directory, "program.mjs");
 writeFileSync(PROGRAM, 'process.stdout.write(process.argv.slice(2).join(" ")); process.exitCode = 9;');
+const MAIN = join(CLIENT, "../../pacemaker-tools/main.ts");
+/** `code` must not be mistaken for that of the response. */
+const HELLO = {
+  push: "hello",
+  code: 1,
+  api: 1,
+  featureLevel: FEATURE_LEVEL,
+  version: "",
+  cluster: "c",
+  node: "n1",
+  pid: 1,
+  startedEpochMs: 1,
+};
 const questions: unknown[] = [];
 let answer = "";
 
 const server = createServer((socket) => {
-  socket.write('{"push":"hello","code":1}\n');
+  socket.write(`${JSON.stringify(HELLO)}\n`);
   createInterface(socket).on("line", (line) => {
-    questions.push(JSON.parse(line));
+    const { featureLevel: _, ...question } = JSON.parse(line);
+    questions.push(question);
     socket.write(answer);
   });
 });
@@ -51,17 +66,18 @@ async function run(program: string, args: readonly string[], socket = path) {
   return { code, ...texts };
 }
 
+/** `fallback`: the arguments with which Node.js runs the tool without asking the node. */
 const CLIENTS = {
-  Perl: { program: "/usr/bin/perl", args: [join(CLIENT, "ask.pl"), process.execPath, PROGRAM] },
-  Node: { program: process.execPath, args: ["--import", "tsx", join(CLIENT, "ask.ts"), PROGRAM] },
+  Perl: { program: "/usr/bin/perl", args: [join(CLIENT, "ask.pl"), process.execPath, PROGRAM], fallback: [PROGRAM] },
+  Node: { program: process.execPath, args: ["--import", "tsx", MAIN, "--relay"], fallback: ["--import", "tsx", MAIN] },
 } as const;
 
-for (const [name, { program, args }] of Object.entries(CLIENTS)) {
+for (const [name, { program, args, fallback }] of Object.entries(CLIENTS)) {
   test(`${name} asks the node, and starts the program for what the node does not run`, {
     skip: existsSync(program) ? false : `${program} is missing`,
   }, async () => {
     const long = "ü\n".repeat(100_000);
-    answer = `{}\n{"id":1,"result":{"code":105,"out":"${hexadecimal(long)}","err":"${hexadecimal("no such thing\n")}"}}\n`;
+    answer = `{"push":"later"}\n{"id":1,"result":{"code":105,"out":"${hexadecimal(long)}","err":"${hexadecimal("no such thing\n")}"}}\n`;
     assert.deepEqual(await run(program, args), { code: 105, out: long, err: "no such thing\n" });
     const words = ["-v", 'ä "x"\n'].map(hexadecimal);
     const params = { quick: true, name: "crm_attribute", words, resource: hexadecimal("db:0") };
@@ -72,7 +88,8 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
       out: "",
       err: "crm_attribute: The Systole node refused the request: Not now.\n",
     });
-    const ofProgram = { code: 9, out: 'crm_attribute -v ä "x"\n', err: "" };
+    const ofProgram = await run(process.execPath, fallback);
+    assert.notEqual(ofProgram.code, 102);
     assert.deepEqual(await run(program, args, join(directory, "none")), ofProgram);
     for (const code of ["needs-process", "not-allowed", "request-invalid"]) {
       answer = `{"id":1,"error":{"code":"${code}","message":"No."}}\n`;
