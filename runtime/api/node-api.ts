@@ -11,7 +11,7 @@ import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts
 import { versionOf } from "../kernel/cib/version.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURE_LEVEL, FEATURES } from "../kernel/release.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { mayRunRelease } from "../model/node-releases.ts";
@@ -228,11 +228,7 @@ function readHandlers(deps: NodeApiDeps) {
     }),
     events: async (query, caller) => {
       const redact = caller.role === "change" ? undefined : await redactor.for(caller).historyRedactor(host.cib);
-      const featureLevelOf = (id: NodeId) =>
-        id === host.rpc.self
-          ? FEATURE_LEVEL
-          : host.standing?.view.members.find((member) => member.id === id)?.featureLevel;
-      const found = await collectEvents(host.rpc, query, (id) => nodeName(config.nodes, id), featureLevelOf);
+      const found = await collectEvents(host.rpc, query, (id) => nodeName(config.nodes, id));
       // A match in a part that only this redaction removes would reveal that part, so filter again.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
       return { events: events.filter(eventFilter(query)), silent: found.silent };
@@ -345,8 +341,8 @@ async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<Ap
 
   const levelOf = (node: NodeId) => host.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 0;
   const all = await collectHealthChecks(host.rpc, epochMs, (node) => ({
-    ...(asksScripts && levelOf(node) >= FEATURES.strayChecks && { asksScripts }),
-    ...((node === config.self.id || levelOf(node) >= FEATURES.machineCodes) && { wantsCodes: true }),
+    ...(asksScripts && { asksScripts }),
+    ...(levelOf(node) < FEATURES.unaskedCodes && { wantsCodes: true }),
   }));
   return all.map(({ from, answer: response }) => ({
     node: nodeName(config.nodes, from),

@@ -4,7 +4,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterStatus } from "../model/status/schema.ts";
-import { hasCode } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
@@ -13,17 +12,8 @@ const ASSESSMENT_WAIT_MS = 3_000;
 const ASSESSMENT_POLL_MS = 250;
 
 /** The cluster's status, without events: `subscribe` delivers those. */
-export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<ClusterStatus> {
-  try {
-    const status = await connection.call("overview", {}, { timeoutMs });
-    if (status.reportedProblems !== undefined || status.problems.length + status.leftBehind.length === 0) return status;
-  } catch (error) {
-    if (!hasCode(error, "node-too-old")) throw error;
-  }
-
-  // After a package upgrade, an older node is still running. Its overview has problems and overrides only as text.
-  const { statusOfReport } = await import("../advice/status/status-of-report.ts");
-  return statusOfReport(await connection.call("status", {}, { timeoutMs }));
+export function readStatus(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<ClusterStatus> {
+  return connection.call("overview", {}, { timeoutMs });
 }
 
 /**

@@ -40,11 +40,6 @@ export function queryReport(connection: Connection): Promise<StatusReport> {
   return connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
 }
 
-/** The parameters of `status` that ask for pending operations. A node that states no feature level rejects that. */
-export function pendingParams({ hello }: Connection): ApiParams<"status"> {
-  return hello.featureLevel === undefined ? {} : { pending: true };
-}
-
 type WithoutSender<T> = T extends unknown ? Omit<T, "id" | "who"> : never;
 export type ServiceRequest = WithoutSender<ApiParams<"request">["request"]>;
 

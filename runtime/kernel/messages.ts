@@ -290,10 +290,7 @@ export interface QuorumState {
   readonly expectedVotes: number;
   /** For operators: cause, effect, next step. */
   readonly reason: string;
-  /**
-   * The reason advises the operator to accept data loss. Absent before the view is established, and up to feature level
-   * 5.
-   */
+  /** The reason advises the operator to accept data loss. Absent before the view is established. */
   readonly advisesRecovery?: boolean;
   /** An explanation for operators, if reachable nodes are left out of `view` because they are in a rival era. */
   readonly rivalry?: string;

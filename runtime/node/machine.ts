@@ -69,7 +69,7 @@ export function createMachine(
       boot: machineBootId(config.stateDirectory),
       recorded: recordedResources(config.stateDirectory),
       ...parts,
-      tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
+      tickets: start.tickets,
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,

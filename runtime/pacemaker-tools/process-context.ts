@@ -9,7 +9,6 @@ import { QUERY_TIMEOUT_MS } from "../client/timeouts.ts";
 import { readText, TextError } from "../formats/text.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded, readStreamBounded } from "../os/bounded-read.ts";
 import { errorText, hasCode } from "../os/errors.ts";
@@ -74,8 +73,14 @@ async function localNode(session: Session): Promise<LocalNode> {
     report: () => report,
     pendingAttribute: () => undefined,
     setAttribute: async (target, name, value, dampeningMs, increment) => {
-      const atomic = (session.hello.featureLevel ?? 0) >= FEATURES.attributeRequests ? given({ increment }) : {};
-      await sendRequest(session, { request: "attribute", node: target, name, value, dampeningMs, ...atomic });
+      await sendRequest(session, {
+        request: "attribute",
+        node: target,
+        name,
+        value,
+        dampeningMs,
+        ...given({ increment }),
+      });
     },
   };
 }

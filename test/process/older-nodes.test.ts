@@ -1,32 +1,15 @@
-// Tests real nodes of releases that are too old: a node of this release waits beside them, and takes over what they
-// have stored.
+// Tests real nodes of releases that are too old: a node of this release waits beside them.
 //
-// The commit 7e4af94 is release 0.1.0, 83d274e is 0.2.0, and ed5e587 is 0.3.0.
+// The commit 7e4af94 is release 0.1.0, and ed5e587 is 0.3.0.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
-import { ticketsOf } from "../../runtime/model/edits/ticket.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
-/** An agent that asks for the permission `legacyTls`, which 0.1.0 does not know. */
-const LEGACY_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
-export default defineResourceAgent({
-  name: "newer",
-  summary: "Does nothing",
-  parameters: Type.Object({}),
-  permissions: { legacyTls: true, net: ["127.0.0.1:1/tcp"] },
-  monitor: async () => "stopped",
-  start: async () => {},
-  stop: async () => {},
-});
-`;
-
-const skip = releaseMissing("7e4af94", "83d274e", "ed5e587", LATEST_RELEASE);
+const skip = releaseMissing("7e4af94", "ed5e587", LATEST_RELEASE);
 
 async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<string> {
   const { code, err } = await cluster.systole(node, "stop", ...flags);
@@ -104,66 +87,4 @@ test("a node that has started first waits too, until the older one has gone or i
   cluster.start(old);
   await cluster.together(old, fresh);
   assert.doesNotMatch(cluster.status(fresh)?.problems.join() ?? assert.fail(), /0\.4\.0/);
-});
-
-test("a plugin is refused until the node is upgraded, and then gets a permission that is new", { skip }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 1 });
-  const node = cluster.node("n1");
-  writeFileSync(
-    join(cluster.directory, "plain.ts"),
-    LEGACY_AGENT.replace("legacyTls: true, ", "").replace("newer", "plain"),
-  );
-  writeFileSync(join(cluster.directory, "newer.ts"), LEGACY_AGENT);
-  const add = async (file: string, ...flags: string[]) =>
-    JSON.parse((await cluster.systole(node, "plugin", "add", file, "--yes", "--json", ...flags)).out);
-
-  await cluster.startAll(releaseProgram("7e4af94"));
-  assert.equal((await add("./plain.ts")).error?.code, "node-too-old");
-  assert.equal((await add("./plain.ts", "--allow-older-nodes")).ok, true);
-
-  await stop(cluster, node);
-  await cluster.startAll();
-  assert.equal((await add("./newer.ts")).ok, true);
-  const isShown = async () =>
-    /Permissions.*legacyTls/s.test((await cluster.systole(node, "plugin", "describe", "newer")).out);
-  await eventually(isShown, "the permission is granted");
-
-  const { out } = await cluster.systole(node, "plugin", "approve", "newer", "--yes", "--without", "legacyTls");
-  assert.match(out, /denied its other requests:\s+- +legacyTls +use obsolete TLS/);
-  await eventually(async () => !(await isShown()), "the permission is withdrawn");
-});
-
-test("a site of one node keeps its ticket through an upgrade", { skip: releaseMissing("7e4af94") }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 1 });
-  const node = cluster.node("n1");
-  await cluster.startAll(releaseProgram("7e4af94"));
-  const constraints = '<rsc_ticket id="needs" rsc="app" ticket="paris"/>';
-  const options = { "stonith-enabled": "false" };
-  await cluster.give(node, configuration(cluster, { fencing: "", options, constraints }));
-  assert.equal((await cluster.systole(node, "ticket", "grant", "paris", "--yes")).code, 0);
-  await cluster.runs(node, "app");
-
-  assert.equal((await cluster.systole(node, "stop", "--keep-services")).code, 0);
-  await cluster.ended(node);
-  await cluster.startAll();
-
-  const { element } = await cluster.client(node).call("cib-query", {});
-  assert.equal(ticketsOf(element)[0]?.granted, true);
-  await cluster.runs(node, "app");
-});
-
-test("adding a plugin warns that a node of 0.2.0 ignores or drops its traits", { skip }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 2 });
-  const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
-  cluster.start(old, {}, releaseProgram("83d274e"));
-  cluster.start(fresh, {}, releaseProgram("ed5e587"));
-  await cluster.together(old, fresh);
-
-  const add = async (node: ClusterNode, name: string) => {
-    const source = LEGACY_AGENT.replace('"newer",', `"${name}", traits: { stateless: true },`);
-    writeFileSync(join(cluster.directory, `${name}.ts`), source);
-    return (await cluster.systole(node, "plugin", "add", `./${name}.ts`, "--yes")).out;
-  };
-  assert.match(await add(fresh, "first"), /n1 ignores the traits/);
-  assert.match(await add(old, "second"), /n1 records no traits/);
 });

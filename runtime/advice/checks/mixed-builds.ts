@@ -39,10 +39,7 @@ export function mixedBuilds(
   }
 
   const newest = builds.reduce((best, build) => (isNewer(build, best) ? build : best));
-  const canKeepServices = builds.every(({ featureLevel }) => featureLevel > 1);
-  const restart = canKeepServices
-    ? "systole stop --keep-services && systemctl start systole"
-    : "systemctl restart systole";
+  const restart = "systole stop --keep-services && systemctl start systole";
 
   return builds.flatMap((build) => {
     const difference = differenceText(build, newest);

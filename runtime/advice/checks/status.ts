@@ -4,7 +4,7 @@
 import { DISK_LOW } from "../../model/status/fault-codes.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { bySeverity, merged, type Problem } from "../problem.ts";
-import { faultProblem, problem } from "../table.ts";
+import { faultProblem } from "../table.ts";
 import { clusterProblems, voteProblems } from "./cluster.ts";
 import { nodeProblems } from "./nodes.ts";
 import { resourceOverrides, resourceProblems } from "./resources.ts";
@@ -18,15 +18,6 @@ export function problemsOf(status: ClusterStatus): Problem[] {
     ...nodeProblems(status),
     ...resourceProblems(status),
     ...resourceOverrides(status),
-    ...merged([...faults, ...voteProblems(status)], status.reportedProblems ?? uncodedProblems(status)),
+    ...merged([...faults, ...voteProblems(status)], status.reportedProblems ?? []),
   ]);
-}
-
-/**
- * The problems in a status of an earlier release, which has them only as texts. The texts of readiness faults are left
- * out, because the caller has those with their codes.
- */
-function uncodedProblems({ problems, readiness }: ClusterStatus): Problem[] {
-  const ofFaults = new Set(readiness?.faults.map(({ text }) => text));
-  return problems.filter((text) => !ofFaults.has(text)).map((text) => problem("other", text));
 }

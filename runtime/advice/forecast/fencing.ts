@@ -1,7 +1,6 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices
 // read just now.
 
-import { FEATURES } from "../../kernel/release.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
@@ -66,7 +65,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
     levels.map((level) => level.map((device) => checkDevice(input, device, target, callers, isRetry)));
   const firstRound = checkRound(false);
   const allFail = firstRound.every((level) => level.some(({ failure }) => failure !== undefined));
-  const checks = allFail && retriesFromOthers(survivors) ? checkRound(true) : firstRound;
+  const checks = allFail ? checkRound(true) : firstRound;
 
   const failures = checks.map((level) => level.find(({ failure }) => failure !== undefined)?.failure);
   const at = failures.indexOf(undefined);
@@ -121,11 +120,6 @@ function withoutFencing(target: string, { needsFence, standing }: Survivors): Fe
 function callersInOrder({ nodes, standing }: Survivors): string[] {
   const rank = ({ id }: NamedNode): number => (id === standing.coordinator ? 0 : 1);
   return nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
-}
-
-/** Whether the coordinator's release retries a failed fence from other members. */
-function retriesFromOthers({ standing: { view, coordinator } }: Survivors): boolean {
-  return view.members.some(({ id, featureLevel }) => id === coordinator && featureLevel >= FEATURES.fenceRetries);
 }
 
 /** Whether a storage device reads "off" for a member that was unfenced. */

@@ -152,8 +152,7 @@ export class Comparisons {
     if (targets.some((target) => target?.isPaused)) return notCompared("Files are not examined during maintenance.");
 
     const standby = this.#listOf(resource, node);
-    if (standby === undefined)
-      return notCompared(`${node} has listed no files: it has yet to look, has too many, or runs an earlier release.`);
+    if (standby === undefined) return notCompared(`${node} has listed no files: it has yet to look, or has too many.`);
 
     const moving = [active, standby].flatMap((list) => this.#movingFiles(resource, list));
     const ignored = declaredPaths(resource, COMPARE_IGNORE);
@@ -222,13 +221,11 @@ function pathsOf(list: FileList | undefined): string[] {
 }
 
 function limitsOf(active: FileList, standby: FileList): string[] {
-  const hasDetails = (active.extras ?? standby.extras) !== undefined;
   const limits = [active, standby].flatMap(({ node, entries, extras, incomplete }) => {
     const files = [...entries, ...(extras ?? [])];
     const unknown = files.filter(({ state }) => state === "unknown").map(({ path }) => path);
     const unread = files.filter(({ isUnread }) => isUnread).map(({ path }) => path);
     return [
-      ...(hasDetails && extras === undefined ? [`${node} runs an earlier release, which examines less.`] : []),
       ...(incomplete === undefined ? [] : [`The list of ${node} is incomplete. ${incomplete}`]),
       ...(unknown.length === 0 ? [] : [`${node} could not examine ${abridged(unknown, MAX_PATHS)}.`]),
       ...(unread.length === 0 ? [] : [`${node} has not read all of ${abridged(unread, MAX_PATHS)}.`]),

@@ -4,7 +4,7 @@
 // their reasons.
 //
 // A directory with too many files to list has a `summary`, which counts them. The `extras` of a list are further
-// findings, such as special files. A list of release 0.3.0 has none.
+// findings, such as special files.
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import {
@@ -91,27 +91,9 @@ export function fileDifferences(active: FileList, standby: FileList, rules: Comp
   const paths = damaged.map(({ path }) => path);
   const comparable = (list: FileList): FileList => ({
     ...list,
-    entries: withNaming(list, rules).filter(({ kind, path }) => kind !== "unchecked" && !paths.includes(path)),
+    entries: list.entries.filter(({ kind, path }) => kind !== "unchecked" && !paths.includes(path)),
   });
   return [...damaged, ...compareLists(comparable(active), comparable(standby), rules)];
-}
-
-/**
- * Marks the unnamed files in a list without details, as 0.3.0 makes it. Such a list does not tell which files are
- * named, so an undeclared file within a listed directory counts as unnamed.
- */
-function withNaming({ entries, extras }: FileList, { declared }: ComparisonRules): readonly SurveyedFile[] {
-  if (extras !== undefined) return entries;
-
-  const directories = entries.filter(({ isDirectory }) => isDirectory);
-  return entries.map((file) => {
-    const isDeclared = isAnyWithin([file.path], declared);
-    if (file.summary !== undefined && isDeclared)
-      return { ...file, summary: { ...file.summary, named: file.summary.present } };
-
-    const isFound = file.state !== "missing" && directories.some(({ path }) => isBelow(file.path, path));
-    return isFound && !isDeclared ? { ...file, isUnnamed: true } : file;
-  });
 }
 
 /** The differences between two lists, at most one for each path. */
@@ -281,9 +263,8 @@ function absentFiles(source: FileList, target: FileList, needs: Needs): FileDiff
     ...listed.filter(({ code }) => code === "empty"),
   ].map(({ path }) => path);
   const directories = target.entries.filter(({ isDirectory }) => isDirectory);
-  const unlisted = unlistedFiles(source, target).flatMap(({ path, kind, isUnnamed, isInferred }) => {
-    // `isInferred`: release 0.3.0, whose lists have no extras, would not find this file.
-    if (isAnyWithin([path], covering) || (isInferred && target.extras === undefined)) return [];
+  const unlisted = unlistedFiles(source, target).flatMap(({ path, kind, isUnnamed }) => {
+    if (isAnyWithin([path], covering)) return [];
     if (isUnnamed) return absence(node, path, "missing", false);
 
     // With another configuration, the node may use another file instead, such as its own certificate.
@@ -303,9 +284,9 @@ function absentFiles(source: FileList, target: FileList, needs: Needs): FileDiff
  * examined everything.
  */
 function absentExtras(source: FileList, target: FileList, { isNeeded }: Needs): FileDifference[] {
-  if (target.extras === undefined || hasGap(source, target)) return [];
+  if (hasGap(source, target)) return [];
 
-  const all = [...target.entries, ...target.extras];
+  const all = [...target.entries, ...extrasOf(target).entries];
   const others = byPath({ ...target, entries: all });
   const isComplete = all.every(({ state, isUnread }) => state !== "unknown" && !isUnread);
   return extrasOf(source)

@@ -24,7 +24,7 @@ import { runToCompletion, type Steps } from "../../model/steps.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { advisesRecoveryByText, isQuotedByText } from "../../protocol/older-texts.ts";
+import { isQuotedByText } from "../../protocol/older-texts.ts";
 import { sharedPlugs, unfenceableNodes } from "../../services/fence-coverage.ts";
 import { failedFences } from "../checks/nodes.ts";
 import { quorumRuleProblems } from "../checks/quorum-rules.ts";
@@ -203,8 +203,7 @@ function daemonProblems(report: StatusReport): Problem[] {
  */
 function awaitedAtStart({ standing, node, nodes, epochMs, fencingHistory }: StatusReport): string[] | undefined {
   if (standing === undefined || standing.primary || hasRunningMember(standing.view)) return undefined;
-  const advisesRecovery = standing.advisesRecovery ?? advisesRecoveryByText(standing.reason);
-  if (!advisesRecovery || fencingHistory.length > 0) return undefined;
+  if (!standing.advisesRecovery || fencingHistory.length > 0) return undefined;
   if (epochMs - node.startedEpochMs >= ORDINARY_START_MS) return undefined;
   const absent = nodes.filter(
     ({ id, votes }) => votes > 0 && !standing.view.members.some((member) => member.id === id),

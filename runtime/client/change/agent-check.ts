@@ -1,5 +1,5 @@
-// Asks the connected node whether its agents can run a configuration. Current nodes enforce the same rules on each
-// change; the client needs them for previews, warnings and older nodes.
+// Asks the connected node whether its agents can run a configuration. The node enforces the same rules on each
+// change; the client needs them for previews and warnings.
 
 import type { Problem } from "../../advice/problem.ts";
 import { diagnosticProblem } from "../../advice/table.ts";
@@ -14,8 +14,6 @@ import { SHORT_TIMEOUT } from "../../model/watchdog-timeout.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { introduced, isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
-import { ignoring } from "../errors.ts";
-import { problemsAtLevelOne } from "../older-nodes.ts";
 import type { Check, CibPair } from "./types.ts";
 
 /** The node has to start the plugins that are not running yet. */
@@ -133,9 +131,7 @@ export async function agentDiagnostics(
   plugins: readonly string[] = [],
 ): Promise<readonly Diagnostic<string>[]> {
   const params = { configuration, ...(plugins.length > 0 && { plugins: [...plugins] }) };
-  const request = connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS });
-  const response = await request.catch(ignoring("node-too-old"));
-  return response?.problems ?? problemsAtLevelOne(configuration, connection.hello.node);
+  return (await connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
 }
 
 /** The `name` attributes of the elements with these ids. */

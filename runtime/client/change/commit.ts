@@ -10,7 +10,6 @@ import { isByAgent } from "../../kernel/cib/authors.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { CONFIRMATION } from "../../model/cib/confirmation.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -68,8 +67,7 @@ export async function commit(
       why,
       ...(acceptLoss === true && { acceptLoss }),
     };
-    const change = requestForNode(session, request);
-    const outcome = await send(session, changeParams(session.hello, change, force));
+    const outcome = await send(session, changeParams(session.hello, request, force));
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
 
     const next = await cibAfter(session, base);
@@ -111,12 +109,6 @@ async function rebasedEdits(
   return edits.map((edit) =>
     edit.edit === "replace-configuration" ? { ...edit, element: rebased.configuration } : edit,
   );
-}
-
-/** Leaves out `tolerates` and `acceptLoss` for an older node, which would reject them. That only makes it stricter. */
-function requestForNode({ hello }: Session, request: ChangeRequest): ChangeRequest {
-  const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
-  return (hello.featureLevel ?? 0) >= FEATURES.tolerantChanges ? request : strict;
 }
 
 /**

@@ -3,7 +3,6 @@
 import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -19,7 +18,7 @@ export async function aclRefusal(
   connection: Connection,
   { before, edits }: Pick<Draft, "before" | "edits">,
 ): Promise<string | undefined> {
-  if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < FEATURES.acls) return undefined;
+  if (edits.length === 0) return undefined;
   if (!isPartialView(before) && !isEnforced(before)) return undefined;
 
   return (await connection.call("acl-check", { edits }, { timeoutMs: QUERY_TIMEOUT_MS })).refusal;

@@ -5,7 +5,6 @@ import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../../
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { given } from "../../kernel/objects.ts";
 import { configuredVotes, effectiveQuorum, modeOf } from "../../kernel/quorum/effective.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { isModeChanging, type QuorumMode, quorumRequestOf } from "../../model/records/quorum.ts";
 import { refused } from "../../os/errors.ts";
@@ -64,11 +63,6 @@ export async function changeQuorumMode(
   options: ModeOptions = {},
 ): Promise<ModeChange> {
   checkModeOptions(mode, options);
-  if ((session.hello.featureLevel ?? 0) < FEATURES.recordedQuorum)
-    throw refused(
-      "node-too-old",
-      "This node runs an older release, which counts by its file. Upgrade all nodes first.",
-    );
 
   const request = { ...options, mode };
   const before = await queryInput(session);

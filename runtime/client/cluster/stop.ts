@@ -15,7 +15,6 @@ import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
 import { FENCE_REMEDY, restartedNodes } from "../nodes/restarted.ts";
-import { requireUpgraded, STOP_LEVEL } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session } from "../session.ts";
 import { isRunning } from "../wait/snapshot.ts";
@@ -52,7 +51,6 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
       "With --keep-nodes no node comes back, so --start-again would start nothing. Leave out one of the two.";
     throw new SystoleError("usage", `${text} Nothing was changed.`);
   }
-  await requireUpgraded(session, "stop the whole cluster", STOP_LEVEL);
 
   const { cib } = await queryCib(session);
   const left = leftRunning(cib);

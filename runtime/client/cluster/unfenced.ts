@@ -2,7 +2,6 @@
 
 import { quorumConfigOf } from "../../advice/forecast/survivors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { unfencedEdits, unfencedObstacle } from "../../model/unfenced.ts";
 import { refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -22,14 +21,8 @@ export interface UnfencedOptions {
 export function setUnfenced(session: Session, wanted: boolean, { force = false }: UnfencedOptions = {}): Change {
   return new Change(session, {
     edit: (cib) => unfencedEdits(cib, wanted, { force }),
-    // The coordinator checks this too, but a preview does not get there, and a node of an older release would accept
-    // it.
+    // The coordinator checks this too, but a preview does not get there.
     check: async (before, after) => {
-      if (wanted && (session.hello.featureLevel ?? 0) < FEATURES.unfencedMode)
-        throw refused(
-          "node-too-old",
-          "This node runs an older release, which has no unfenced mode. Upgrade all nodes first.",
-        );
       const obstacle = wanted ? unfencedObstacle(after, before) : await exitObstacle(session, before, after);
       if (obstacle !== undefined) throw refused("unfenced-mode", `Nothing was changed: ${obstacle}`);
       return [];

@@ -1,13 +1,11 @@
 // Reads, adds and revokes the console's tokens in the cluster.
 
 import { randomBytes } from "node:crypto";
-import { FEATURES } from "../../kernel/release.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { addTokenEdits, isNamedBy, revokeEdits, type TokenRecord, webTokens } from "../../model/records/web-tokens.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
-import { membersBelow, requireUpgraded } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -19,24 +17,19 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
 
 /**
  * Adds a token. The summary leaves out the token's id, because the history shows summaries to read-only users.
- * @throws SystoleError `node-too-old`, `no-quorum`
+ * @throws SystoleError `no-quorum`
  */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
-  await requireUpgraded(session, "share tokens", FEATURES.sharedTokens);
   const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
   await new Change(session, { edit: (cib) => plan(addTokenEdits(cib, token), summary) }).apply();
 }
 
-/** `subject` is an id or a holder. `olderNodes`: the members whose consoles ignore the revocation. */
-export async function revokeWebTokens(
-  session: Session,
-  subject: string,
-): Promise<{ readonly revoked: readonly TokenRecord[]; readonly olderNodes: readonly string[] }> {
-  const olderNodes = await membersBelow(session, FEATURES.sharedTokens);
+/** `subject` is an id or a holder. Returns the revoked tokens. */
+export async function revokeWebTokens(session: Session, subject: string): Promise<TokenRecord[]> {
   const revocation = { subject, epochMs: Date.now() };
   const key = randomBytes(6).toString("hex");
   const summary = `Tokens for the web console are revoked: ${subject}.`;
   const change = new Change(session, { edit: (cib) => plan(revokeEdits(cib, revocation, key), summary) });
   const { before } = await change.apply();
-  return { revoked: webTokens(before).tokens.filter((token) => isNamedBy(token, subject)), olderNodes };
+  return webTokens(before).tokens.filter((token) => isNamedBy(token, subject));
 }

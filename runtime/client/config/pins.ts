@@ -8,11 +8,9 @@
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { ConfigFileError, type Pin } from "../../model/as-code/document.ts";
 import { type LockedPlugin, permissionChanges, readPluginLock } from "../../model/records/plugin-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import type { SignedBundle } from "../plugins/bundle.ts";
 import type { Plugin } from "../plugins/catalogue.ts";
 import { grantsWithout, withheldOf } from "../plugins/grants.ts";
@@ -117,7 +115,6 @@ async function changeOfGrants(
   if (current.grants && permissionChanges(current.grants, grants).every(({ change }) => change === "kept"))
     return undefined;
 
-  await requireUpgraded(session, "install a plugin with a configuration", FEATURES.pluginPins);
   const plugin = await describeVersion(session, name, current.sha512);
   if (plugin === undefined)
     throw refused("plugin-missing", 'The node cannot load it. "systole plugin verify" says why.');
@@ -126,7 +123,6 @@ async function changeOfGrants(
 
 /** The change for a pin whose digest is not installed: an update if the cluster has the plugin, or else an addition. */
 async function changeOfCode(session: Session, pin: Pin, cib: Element, file: string): Promise<PendingPin> {
-  await requireUpgraded(session, "install a plugin with a configuration", FEATURES.pluginPins);
   const signed = await fetchPinned(pin, file);
   const offer = await offerBundle(session, signed);
   const { plugin } = offer;

@@ -11,7 +11,6 @@ import { needsAction, type Problem, problemParagraph } from "../../advice/proble
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { problem, rulesOf } from "../../advice/table.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { type Diagnostic, UNPLACED } from "../../model/validate/diagnostic.ts";
@@ -47,8 +46,11 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 /** Runs all checks. `readsDevices` includes the fence devices, which takes up to a minute if a device hangs. */
 export async function checkup(connection: Connection, { readsDevices = true } = {}): Promise<Checkup> {
   // The nodes' checks come first, because they renew the preflight results that the assessment reads.
-  const params = (connection.hello.featureLevel ?? 0) >= FEATURES.strayChecks ? { asksScripts: true } : {};
-  const { nodes: machines } = await connection.call("checkup", params, { timeoutMs: CHECKUP_TIMEOUT_MS });
+  const { nodes: machines } = await connection.call(
+    "checkup",
+    { asksScripts: true },
+    { timeoutMs: CHECKUP_TIMEOUT_MS },
+  );
 
   const { fencing } = await readStatus(connection, CHECKUP_TIMEOUT_MS);
   const hasDevices = fencing.enabled && fencing.devices > 0;

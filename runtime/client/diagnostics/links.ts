@@ -2,10 +2,8 @@
 
 import { LOST_LINK_MS } from "../../advice/status/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
-import { hasCode } from "../../os/errors.ts";
-import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
-import { queryReport } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The only backend whose links Systole measures. Other backends have their own daemon, which manages the links. */
@@ -40,20 +38,13 @@ export interface Listener {
 export interface Links {
   readonly transport: string;
   readonly isMeasured: boolean;
-  /** The result was read from an older node, together with the whole CIB, and should not be polled. */
-  readonly isCostly?: true;
   /** The command that shows the links of a backend that manages them itself. */
   readonly command?: string;
   readonly nodes: readonly Listener[];
 }
 
 export async function readLinks(connection: Connection): Promise<Links> {
-  try {
-    return linksOf(await connection.call("links", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
-  } catch (error) {
-    if (!hasCode(error, "node-too-old") && !hasCode(error, "request-unknown")) throw error;
-    return { ...linksOf(ownAnswer(await queryReport(connection))), isCostly: true };
-  }
+  return linksOf(await connection.call("links", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
 }
 
 export function linksOf({ transport, nodes }: Answers): Links {
@@ -77,26 +68,4 @@ function rated(links: readonly Pick<Link, "silenceMs">[], peer: Answer, downLink
     return silenceMs - Math.min(...silences) < LOST_LINK_MS ? "up" : "lost";
   };
   return silences.map((silenceMs, link) => ({ ...links[link], state: stateOf(silenceMs, link) }));
-}
-
-/** Builds the answer from the status of an older node, which asks no peer but reports its own measurements. */
-function ownAnswer({ node, nodes, standing, transport }: StatusReport): Answers {
-  const peers = transport.peers.map(({ id, links }) => ({
-    id,
-    links: links.map(({ silenceMs }) => given({ silenceMs })),
-  }));
-  return {
-    transport: transport.name,
-    nodes: nodes.map(({ id, name }): Answer => {
-      if (id === node.id)
-        return { id, name, addresses: transport.links, state: "answered", heard: { downLinks: [], peers } };
-      const addresses = transport.peers.find((peer) => peer.id === id)?.links.map(({ address }) => address) ?? [];
-      return {
-        id,
-        name,
-        addresses,
-        state: standing?.view.members.some((member) => member.id === id) ? "older" : "absent",
-      };
-    }),
-  };
 }

@@ -13,9 +13,8 @@ import { REFRESH_TIMEOUT_MS } from "../../model/records/preflight/survey.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { nowMs } from "../../os/clock.ts";
 import { runInSlices } from "../../os/concurrency.ts";
-import { hasCode, orThrow, refused } from "../../os/errors.ts";
+import { orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { eventQueryFor } from "../../protocol/older-texts.ts";
 import { type EventQuery, MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
@@ -82,9 +81,7 @@ export async function whatIfAssuming(
  */
 export async function renewChecks(connection: Connection): Promise<{ readonly isLate: boolean }> {
   const beganMs = nowMs();
-  await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
-    if (!hasCode(error, "node-too-old")) throw error;
-  });
+  await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   return { isLate: nowMs() - beganMs >= REFRESH_TIMEOUT_MS };
 }
 
@@ -113,9 +110,6 @@ async function timedEvents(connection: Connection, untilEpochMs: number): Promis
     (await connection.call("events", params, { timeoutMs: EVENTS_TIMEOUT_MS })).events;
 
   const found = (await search(query)).filter(({ kind }) => kind === "operation");
-  for (const code of FAILURE_EVENTS) {
-    const events = await search(eventQueryFor(connection.hello.featureLevel, { ...query, code }));
-    found.push(...events.filter((event) => event.code === code));
-  }
+  for (const code of FAILURE_EVENTS) found.push(...(await search({ ...query, code })));
   return found;
 }

@@ -1,7 +1,6 @@
 // Plans a drill: which standbys it visits, what that interrupts, and how it checks the service. See
 // docs/internals/drill.md.
 
-import { FEATURES } from "../../kernel/release.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
@@ -9,7 +8,6 @@ import { asPlannedWork } from "../change/planned-work.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { renewChecks } from "../diagnostics/what-if.ts";
 import { usage } from "../errors.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { takeBaseline } from "./checks.ts";
@@ -41,7 +39,6 @@ export async function planDrill(session: Session, id: string, options: DrillOpti
   if (!(checkTimeoutMs >= 1_000 && checkTimeoutMs <= MAX_CHECK_TIMEOUT_MS))
     throw usage("The timeout of the check must be a duration between 1s and 5min.");
 
-  await requireUpgraded(session, "take part in a drill", FEATURES.drills);
   // Renew the nodes' lists of the service's files, and once more if that was slow. The drill's result holds only while
   // those files are unchanged, so a result that rests on an outdated list would expire at once.
   if ((await renewChecks(session)).isLate) await renewChecks(session);

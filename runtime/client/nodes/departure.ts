@@ -4,22 +4,18 @@ import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../
 import { someNames } from "../../advice/forecast/wording.ts";
 import { type Problem, problemLine } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
-import { childNamed } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/objects.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { hasTieBreakerByText } from "../../protocol/older-texts.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { INCARNATION } from "../../services/controller/status/node-states.ts";
 import { fenceTargets, usableLevels } from "../../services/fence-coverage.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { observationsOf } from "../diagnostics/observations.ts";
-import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The members that have announced their stop, by a transient attribute. */
 export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusReport["nodes"] {
@@ -44,33 +40,8 @@ export async function quorumInputOf(
   if (standing === undefined) return undefined;
   const report = { ...rest, standing };
 
-  const quorum = report.quorum ?? (await rulesOfOlderNode(connection, report));
   const observations = report.arbiter?.votes ? await observationsOf(connection).catch(() => []) : [];
-  return { report: { ...report, ...given({ quorum }) }, moment: momentAt(report.epochMs, localZone), observations };
-}
-
-/**
- * Infers the quorum rules of a two-node cluster from a node that does not report them. At feature level 5, only its
- * check of the configuration reveals them: it reports the problem `two-nodes` unless the two-node mode is on. A node of
- * a lower level, whose hello has no level, never reports that problem, so nothing is inferred.
- */
-async function rulesOfOlderNode(
-  connection: Connection,
-  { nodes, standing, arbiter, cib }: JoinedReport,
-): Promise<StatusReport["quorum"]> {
-  const configuration = childNamed(cib, "configuration");
-  const isPair = nodes.length === 2 && standing.expectedVotes === 2 && arbiter === undefined;
-  if (!isPair || configuration === undefined || connection.hello.featureLevel === undefined) return undefined;
-
-  const checked = await connection
-    .call("cib-check", { configuration }, { timeoutMs: QUERY_TIMEOUT_MS })
-    .catch(() => undefined);
-  if (checked === undefined) return undefined;
-
-  const text = checked.problems.find(({ code }) => code === "two-nodes")?.text;
-  const twoNode = text === undefined;
-  const autoTieBreaker = !twoNode && hasTieBreakerByText(text);
-  return { neededVotes: twoNode ? 1 : 2, twoNode, waitForAll: twoNode, autoTieBreaker };
+  return { report, moment: momentAt(report.epochMs, localZone), observations };
 }
 
 export async function warnOfDeparture(

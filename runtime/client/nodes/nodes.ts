@@ -1,6 +1,5 @@
 // Standby, maintenance and attributes of nodes.
 
-import { FEATURES } from "../../kernel/release.ts";
 import {
   maintenanceEdits,
   modeEdits,
@@ -17,7 +16,6 @@ import type { Binder } from "../binding/binder.ts";
 import { Change, type ChangeSpec } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { endOfLifetime } from "../lifetime.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
 
@@ -28,7 +26,7 @@ export interface ModeOptions {
 
 /** Moves all resources off the node, by default the connected one. */
 export function standby(session: Session, node = session.hello.node, options: ModeOptions = {}): Change {
-  return vacating(session, node, beginMode(session, "standby", node, options));
+  return vacating(session, node, beginMode("standby", node, options));
 }
 
 /** Like `standby` for the connected node, but keeps the lifetime of a standby that is in force. */
@@ -44,19 +42,11 @@ function vacating(session: Session, node: string, edit: ChangeSpec["edit"]): Cha
   });
 }
 
-function beginMode(
-  session: Session,
-  mode: Mode,
-  node: string | undefined,
-  { lifetime }: ModeOptions,
-): ChangeSpec["edit"] {
+function beginMode(mode: Mode, node: string | undefined, { lifetime }: ModeOptions): ChangeSpec["edit"] {
   if (lifetime === undefined) return (cib) => modeEdits(cib, mode, node);
 
   const until = endOfLifetime(lifetime);
-  return async (cib) => {
-    await requireUpgraded(session, `end a ${mode} by itself`, FEATURES.lifetimes);
-    return modeEdits(cib, mode, node, until);
-  };
+  return (cib) => modeEdits(cib, mode, node, until);
 }
 
 export function online(session: Session, node = session.hello.node): Change {
@@ -65,7 +55,7 @@ export function online(session: Session, node = session.hello.node): Change {
 
 /** Without `node`, applies to the whole cluster. */
 export function setMaintenance(session: Session, enabled: boolean, node?: string, options: ModeOptions = {}): Change {
-  if (enabled) return new Change(session, { edit: beginMode(session, "maintenance", node, options) });
+  if (enabled) return new Change(session, { edit: beginMode("maintenance", node, options) });
   if (options.lifetime !== undefined)
     throw new SystoleError("usage", 'Only "maintenance on" takes a lifetime, so nothing was changed.');
   return new Change(session, { edit: (cib) => maintenanceEdits(cib, false, node) });

@@ -17,13 +17,11 @@ import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
-import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
 import { restartDangers } from "../remote/unseen.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";
-import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
 import { awaitedFenceDangers, releasedFenceDangers } from "./restarted.ts";
 
@@ -145,22 +143,13 @@ async function unmanageServices(
   report: StatusReport | undefined,
   { force = false, onProgress }: StopNodeOptions,
 ): Promise<void> {
-  const { node } = session.hello;
-  const older = (await membersBelow(session, STOP_LEVEL)).filter((name) => name === node);
-  refuseOlderNodes(
-    older,
-    "stop while its services keep running",
-    'Use "systole stop": the services then move to other nodes first.',
-  );
-
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
   await setAttribute(session, "maintenance", "true");
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
-  const cib = await cibIfAvailable(session);
 
-  if (cib !== undefined && report !== undefined) (await keepTickets(session, cib, report)).forEach(warn);
+  const cib = await cibIfAvailable(session);
   if (cib !== undefined && mayRebalance(cib))
     warn(
       `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,

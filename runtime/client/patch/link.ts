@@ -11,7 +11,7 @@ import type { WaitOptions } from "../change/types.ts";
 import { connectApi } from "../connection.ts";
 import { quorumInputOf } from "../nodes/departure.ts";
 import { type Obstacle, temporary } from "../resources/rolling-steps.ts";
-import { createSession, pendingParams, type Session } from "../session.ts";
+import { createSession, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 import { RETRY, type State } from "./obstacles.ts";
@@ -115,7 +115,7 @@ export class Link {
     try {
       const session = await this.session();
       const { node } = session.hello;
-      const report = await session.call("status", pendingParams(session), { timeoutMs: QUERY_TIMEOUT_MS });
+      const report = await session.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
       const input = await quorumInputOf(session, report);
       if (!input?.report.standing.established) return temporary(restated("not-primary", "The cluster is forming."));
 

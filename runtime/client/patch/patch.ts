@@ -5,14 +5,12 @@
 // other nodes go on. Any other failure halts the patching: the node keeps the turn until an operator aborts it.
 
 import { randomUUID } from "node:crypto";
-import { FEATURES } from "../../kernel/release.ts";
 import { type PatchTurn, patchRecordOf } from "../../model/records/patch-turn.ts";
 import { containerBootId } from "../../os/boot-id.ts";
 import { errorText, hasCode, SystoleError } from "../../os/errors.ts";
 import type { Applied } from "../change/types.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { usage } from "../errors.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import { snapshotOf } from "../wait/snapshot.ts";
 import { Link, type LinkOptions } from "./link.ts";
 import { quorumObstacle } from "./obstacles.ts";
@@ -49,7 +47,6 @@ export async function patchNode(options: PatchOptions): Promise<PatchResult> {
     throw usage("patchNode(options): run and reboot must be functions, and timeoutMs a positive number.");
 
   return await withLink(options, async (link, node) => {
-    await requireUpgraded(await link.session(), "protect the turn of a patch", FEATURES.patchTurns);
     const turn = new Turn(link, { id: randomUUID(), node });
 
     const drain = await turn.take(timeoutMs).catch((error: unknown) => withdraw(turn, error));

@@ -1,7 +1,6 @@
 // Reads the drop-in plugins of the connected node: files that it offers to the cluster for approval.
 
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
@@ -11,7 +10,6 @@ import type { SignedBundle } from "./bundle.ts";
 const LIST_TIMEOUT_MS = 300_000;
 
 export async function listDropIns(connection: Connection): Promise<readonly DropIn[]> {
-  if ((connection.hello.featureLevel ?? 1) < FEATURES.dropIns) return [];
   return (await connection.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
 }
 

@@ -33,7 +33,7 @@ export interface PluginOptions extends ApplyOptions {
   readonly approve?: Approver | undefined;
   /** Permissions to withhold, each as KIND or KIND:PATTERN. */
   readonly without?: readonly string[];
-  /** Accept a plugin that may use features which older nodes lack. */
+  /** Has no effect: all nodes of a cluster can run the same plugins. */
   readonly allowOlderNodes?: boolean;
 }
 

@@ -4,7 +4,6 @@
 import type { Renames } from "../../../sdk/parameters.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { isPluginKind } from "../../model/plugin-kinds.ts";
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { renamesIn, synonymsOf } from "../../model/records/renamed-parameters.ts";
@@ -42,21 +41,17 @@ export interface ParameterChange {
   readonly affected: readonly string[];
 }
 
-/** Undefined if the node cannot load that version, or is too old to describe one that does not run. */
+/** Undefined if the node cannot load that version. */
 export async function describeVersion(
   connection: Connection,
   name: string,
   sha512: string,
 ): Promise<Plugin | undefined> {
-  const options = { timeoutMs: OFFER_TIMEOUT_MS };
   try {
-    const { plugins } =
-      (connection.hello.featureLevel ?? 1) >= FEATURES.pluginLifecycle
-        ? await connection.call("plugin-version", { sha512 }, options)
-        : await connection.call("plugin-list", {}, options);
+    const { plugins } = await connection.call("plugin-version", { sha512 }, { timeoutMs: OFFER_TIMEOUT_MS });
     return plugins.find((plugin) => plugin.name === name && plugin.file === sha512 && plugin.verbs.length > 0);
   } catch (error) {
-    if (hasCode(error, "plugin-invalid", "node-too-old")) return undefined;
+    if (hasCode(error, "plugin-invalid")) return undefined;
     throw error;
   }
 }

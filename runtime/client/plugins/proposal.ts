@@ -6,7 +6,6 @@
 // facts that a plugin declares about itself, which are recorded in the CIB with its entry. The tests are in trial.ts.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import {
   addPluginEdits,
@@ -24,7 +23,6 @@ import {
   type PluginVersion,
 } from "../../model/records/plugin-lock.ts";
 import { orThrow } from "../../os/errors.ts";
-import { checkOlderNodes, membersBelow } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import type { SignedBundle } from "./bundle.ts";
 import { grantsWithout, keepWithheld, respelled, withdrawalWarnings } from "./grants.ts";
@@ -50,7 +48,6 @@ export interface Offered {
 
 export interface ProposalOptions {
   readonly without?: readonly string[] | undefined;
-  readonly allowOlderNodes?: boolean;
 }
 
 export async function proposeAddition(
@@ -67,30 +64,19 @@ export async function proposeAddition(
   const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
   const entry = pending ? version : { ...version, grants };
   const edit = (now: Element) => withPluginRecords(now, addPluginEdits(now, kind, name, entry), plugin);
-  const facts: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: plugin.warnings ?? [] };
+  const review: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: plugin.warnings ?? [] };
 
   const installed = findLocked(cib, name, kind);
   if (!("refused" in installed) && installed.current.sha512 === offer.sha512)
-    return proposeSameVersion(cib, facts, edit);
+    return proposeSameVersion(cib, review, edit);
 
   orThrow(edit(cib));
-  const review = { ...facts, olderNodes: await olderNodesWarning(session, plugin, options) };
   const admit = async (approve: Approver | undefined): Promise<Review> => {
     await checkAddition(session, plugin, version);
     if (!pending) await requireApproval(approve, review);
     return review;
   };
   return { review, edit, admit };
-}
-
-async function olderNodesWarning(session: Session, plugin: Offer["plugin"], options: ProposalOptions) {
-  const warning = await checkOlderNodes(session, plugin, options);
-  const older = await membersBelow(session, FEATURES.traits);
-  if (older.length === 0 || warning !== undefined) return warning;
-
-  if (older.includes(session.hello.node))
-    return `Warning: the older release on ${session.hello.node} records no traits. If ${plugin.name} declares any, add it again after the upgrade.`;
-  return plugin.traits && `Warning: the older release on ${older.join(", ")} ignores the traits of ${plugin.name}.`;
 }
 
 /**
@@ -144,9 +130,8 @@ export async function proposeUpdate(
   };
   if (isSame) return proposeSameVersion(cib, facts, edit);
 
-  const olderNodes = await olderNodesWarning(session, plugin, options);
   const warnings = [...facts.warnings, ...withdrawalWarnings(before, entry, usersOf(cib, kind, name))];
-  const review = { ...facts, installed, olderNodes, warnings };
+  const review = { ...facts, installed, warnings };
   return { review, edit, admit: (approve) => admitUpdate(session, review, version, approve, options) };
 }
 

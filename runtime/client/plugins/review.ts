@@ -19,8 +19,6 @@ export interface Review {
   readonly traits?: Offer["plugin"]["traits"];
   /** For new code: how its parameters differ. Absent if the installed version cannot be loaded. */
   readonly parameters?: readonly ParameterChange[] | undefined;
-  /** A note about members that run an older release. */
-  readonly olderNodes?: string | undefined;
   readonly trial?: Trial;
   readonly warnings: readonly string[];
 }

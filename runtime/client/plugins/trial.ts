@@ -4,7 +4,6 @@
 // runtime/plugin-host/trust/types.ts.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { FEATURES } from "../../kernel/release.ts";
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
@@ -47,7 +46,6 @@ export function formatFailure({ text, nodes }: Trial): string {
  * node that does not respond is no obstacle: it runs the same test before it switches.
  */
 export async function checkAddition(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
-  if (!knowsPurposes(connection)) return;
   const trial = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "add" });
   const nodes = trial.nodes.filter(({ state }) => state === "refused");
   // A silent node alone makes `good` false. So if a node was silent, fail only if another has refused.
@@ -56,7 +54,7 @@ export async function checkAddition(connection: Connection, plugin: PluginName, 
 
 /** Resolves to the reason if the previous version fails the test. */
 export async function checkRollback(connection: Connection, plugin: LockedPlugin): Promise<string | undefined> {
-  if (plugin.previous === undefined || !knowsPurposes(connection)) return undefined;
+  if (plugin.previous === undefined) return undefined;
   const trial = await runTrial(connection, plugin, plugin.previous, { shadowMs: 0, purpose: "rollback" });
   return trial.good ? undefined : formatFailure(trial);
 }
@@ -66,7 +64,7 @@ export async function checkRollback(connection: Connection, plugin: LockedPlugin
  * version that lacks it.
  */
 export async function requireActive(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
-  if ((connection.hello.featureLevel ?? 1) < FEATURES.pluginLifecycle || version.grants === undefined) return;
+  if (version.grants === undefined) return;
 
   const endMs = performance.now() + ACTIVATION_TIMEOUT_MS;
   for (;;) {
@@ -82,10 +80,6 @@ export async function requireActive(connection: Connection, plugin: PluginName, 
     }
     await sleep(ACTIVATION_POLL_MS);
   }
-}
-
-function knowsPurposes({ hello }: Connection): boolean {
-  return (hello.featureLevel ?? 1) >= FEATURES.trialPurpose;
 }
 
 /** Whether a node that missed the trial is a member now. */

@@ -2,7 +2,6 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
@@ -19,7 +18,6 @@ import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
 import { watch } from "../watch.ts";
 import type { RollingRestart } from "./rolling-restart.ts";
@@ -145,8 +143,6 @@ export async function cleanupResources(
  * again. `nodeName` limits that to one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
-  await requireUpgraded(session, "release a resource", FEATURES.cleanupOptions);
-
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
   requireKnown(cib, id);

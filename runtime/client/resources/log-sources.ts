@@ -1,7 +1,6 @@
 // Finds where the output of a resource can be read, and explains where it cannot.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
@@ -23,7 +22,6 @@ import type { ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import { isConnected, remoteStates } from "../../services/remote/node-state.ts";
 import type { Connection } from "../connection.ts";
-import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryReport } from "../session.ts";
 
 /** Says what is missing from the lines, and why. */
@@ -46,10 +44,6 @@ export interface LogSources {
 
 /** @throws SystoleError `no-output` if Systole keeps the output of none of its primitives */
 export async function findSources(connection: Connection, id: string, node: string | undefined): Promise<LogSources> {
-  const { node: connected, featureLevel = 1 } = connection.hello;
-  const older = featureLevel < FEATURES.serviceOutput ? [connected] : [];
-  refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
-
   const { cib, nodes: all, epochMs } = await queryReport(connection);
   const nodes = node === undefined ? all.map(({ name }) => name) : [orThrow(findAnyNode(cib, node)).name];
   const place = findResource(cib, id);

@@ -1,7 +1,6 @@
 // Reloads the running instances of a resource, one after the other. Each node says whether its agent or unit can.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findStatus, hostOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
@@ -11,7 +10,6 @@ import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { callAgent } from "../agent-requests.ts";
 import type { Binder } from "../binding/binder.ts";
 import { unmanagedIn } from "../change/deferred-restarts.ts";
-import { requireUpgraded } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 import { timeoutOf, UNKNOWN_OUTCOMES } from "./action.ts";
 
@@ -48,7 +46,6 @@ export async function reloadResource(session: Session, id: string, options: Relo
   const timeoutMs = timeoutOf(options.timeout ?? "2min");
   const { cib } = await queryCib(session);
   const { instances, stopped } = instancesOf(cib, id, options.node);
-  await requireUpgraded(session, "reload a resource", FEATURES.requestedReloads);
 
   const progress: Progress = { reloaded: [], unsupported: [], failures: [], untried: [] };
   for (const instance of instances) {

@@ -5,7 +5,6 @@ import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
-import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import type { Goal } from "./goal.ts";
@@ -48,7 +47,7 @@ export async function awaitGoal(
 
 async function observe(connection: Connection, verdict: Verdict, goal: Goal): Promise<Result> {
   try {
-    const params = goal.kind === "shut-down" ? {} : pendingParams(connection);
+    const params = goal.kind === "shut-down" ? {} : { pending: true };
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
     return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now(), report.pending);
   } catch (error) {

@@ -6,7 +6,6 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
-import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { outsideFailureLoops } from "./repeated-failures.ts";
@@ -55,13 +54,12 @@ export async function awaitIdle(
   timeoutMs: number,
   { signal, wasBusy, ignoresFailureLoops, check }: IdleOptions = {},
 ): Promise<string[]> {
-  const params = pendingParams(connection);
   let work: string[] = [];
   let quietMs = wasBusy ? STABLE_MS : CONFIRMATION_MS;
   let dueAtMs: number | undefined;
   for await (const _ of watch(connection, { timeoutMs, signal, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
     const askedMs = performance.now();
-    const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
     check?.(report.cib);
     work = pendingWork(report, ignoresFailureLoops ? outsideFailureLoops(snapshotOf(report.cib, report.epochMs)) : ALL);
     // If ACLs hide a part of the CIB, there is no plan, and the pause between two operations looks idle. Wait longer.

@@ -1,7 +1,6 @@
 // Searches the event history of all members and merges the results.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { eventQueryFor } from "../../protocol/older-texts.ts";
 import type { EventQuery } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
@@ -70,17 +69,15 @@ export async function collectEvents(
   rpc: PeerRpc,
   question: EventQuery,
   nameOf: (id: NodeId) => string,
-  featureLevelOf: (id: NodeId) => number | undefined,
 ): Promise<{ readonly events: readonly RecordedEvent[]; readonly silent: readonly string[] }> {
   const responses = await Promise.all(
     rpc.members.map(async (from) => ({
       from,
-      result: await rpc.call(from, "events", { question: eventQueryFor(featureLevelOf(from), question) }),
+      result: await rpc.call(from, "events", { question }),
     })),
   );
 
   const histories = new Map(responses.map(({ from, result }) => [nameOf(from), result?.events.map(unpacked) ?? []]));
   const silent = responses.filter(({ result }) => result === undefined).map(({ from }) => nameOf(from));
-  const matching = mergeEvents(histories).filter(({ code }) => code === (question.code ?? code));
-  return { events: matching.slice(-question.limit), silent };
+  return { events: mergeEvents(histories).slice(-question.limit), silent };
 }

@@ -12,11 +12,9 @@ export function serveHealthCheck(
   check: (asksScripts: boolean) => Promise<readonly MachineResult[]>,
   clock = epochMs,
 ): void {
-  rpc.serve("checkup", async ({ asksScripts = false, wantsCodes = false }) => {
+  rpc.serve("checkup", async ({ asksScripts = false }) => {
     const heardEpochMs = clock();
-    const results = await check(asksScripts);
-    // A node of an earlier release does not ask for the codes of the findings, and gets none.
-    const findings = wantsCodes ? results : results.map(({ code: _, ...result }) => result);
+    const findings = await check(asksScripts);
     return { version, findings, heardEpochMs, saidEpochMs: clock() };
   });
 }

@@ -2,7 +2,6 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ProcessLog } from "../../os/log.ts";
@@ -36,11 +35,9 @@ export async function collectLogLevels(
   }
 
   const ask = async (id: NodeId) => {
-    if (id !== rpc.self) {
-      const member = standing?.view.members.find((one) => one.id === id);
-      if (member === undefined) return { state: "absent" } as const;
-      if (member.featureLevel < FEATURES.logLevel) return { state: "too-old" } as const;
-    }
+    const isPresent = id === rpc.self || standing?.view.members.some((member) => member.id === id);
+    if (!isPresent) return { state: "absent" } as const;
+
     const levels = await rpc.call(id, "logLevel", given({ change }));
     return levels === undefined ? ({ state: "silent" } as const) : ({ state: "answered", levels } as const);
   };

@@ -9,13 +9,10 @@ import { join } from "node:path";
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
-import type { Element } from "../../kernel/cib/element.ts";
-import type { NodeId } from "../../kernel/membership/view.ts";
-import { keptTickets } from "../../model/records/kept-tickets.ts";
 import { afterReboot, ticketRecordSchema } from "../../model/records/ticket-record.ts";
 import { tryParseJson } from "../../model/values/text.ts";
 import { containerBootId } from "../../os/boot-id.ts";
-import { epochMs, nowMs } from "../../os/clock.ts";
+import { nowMs } from "../../os/clock.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { TicketSnapshot } from "../../services/tickets/snapshot.ts";
 import { realFiles, type StoreFiles, saveJson, systemCause } from "./files.ts";
@@ -78,18 +75,6 @@ export class TicketFile {
     if (saved.cluster !== cluster) return undefined;
     if (boot === "" || saved.boot !== boot) return { records: saved.records.map(afterReboot), atMs: 0 };
     return { records: saved.records, atMs: saved.uptimeMs - suspendedMs() };
-  }
-
-  /**
-   * Saves and returns the tickets that this node has kept under an earlier release, if any. For a node that has saved
-   * none itself.
-   */
-  inherit(cib: Element, self: NodeId): TicketSnapshot | undefined {
-    const snapshot = { records: keptTickets(cib, `${self}`, this.#options.boot, epochMs()), atMs: nowMs() };
-    if (snapshot.records.length === 0) return undefined;
-
-    this.save(snapshot);
-    return snapshot;
   }
 
   /** Writes in the background. A newer snapshot replaces one that still waits. */

@@ -2,8 +2,7 @@
 // scheduler's plan.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { pendingParams, type Session } from "../../client/session.ts";
-import { FEATURES } from "../../kernel/release.ts";
+import type { Session } from "../../client/session.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 
 export type ControllerState = "S_IDLE" | "S_TRANSITION_ENGINE" | "S_NOT_DC" | "S_ELECTION";
@@ -23,7 +22,7 @@ export async function controllerState(
   name: string,
   signal: AbortSignal,
 ): Promise<ControllerState | undefined> {
-  const look = () => session.call("status", pendingParams(session), { signal });
+  const look = () => session.call("status", { pending: true }, { signal });
   const report = await look();
   const id = report.nodes.find((node) => node.name === name)?.id;
   if (!(await responds(session, report, name, signal))) return undefined;
@@ -42,10 +41,9 @@ async function responds(session: Session, report: StatusReport, name: string, si
   if (name === report.node.name) return true;
   const memberOf = ({ nodes, standing }: StatusReport) =>
     standing?.view.members.find(({ id }) => id === nodes.find((node) => node.name === name)?.id);
-  const member = memberOf(report);
-  if (member === undefined) return false;
+  if (memberOf(report) === undefined) return false;
   // A complete list of pending operations shows that every member has just responded.
-  if (report.pending?.complete === true && member.featureLevel >= FEATURES.pendingResponses) return true;
+  if (report.pending?.complete === true) return true;
 
   // Otherwise some member has not responded, or has a newer CIB. A search for events serves as a ping: it names the
   // members that stay silent. It skips members that have left meanwhile, so the membership is checked again.

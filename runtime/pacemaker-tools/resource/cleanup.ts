@@ -1,20 +1,17 @@
 // crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only
 // for what has failed.
 
-import { requireUpgraded } from "../../client/older-nodes.ts";
 import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
 import { findNode } from "../../formats/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
-import { skippedByText } from "../../protocol/older-texts.ts";
 import { isDown } from "../../services/controller/status/node-states.ts";
 import { failure, type Handler, type ResourceCall } from "./call.ts";
 import { type Failure, failedOperations, failureAttributes, operationKey } from "./fail-counts.ts";
@@ -80,16 +77,12 @@ export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
  * node that is cleared, only to move to the next.
  */
 async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
-  if (targets.some(({ operation }) => operation !== undefined))
-    await requireUpgraded(session, "keep the fail counts of other operations", FEATURES.cleanupOptions);
-
   for (let at = 0; at < targets.length; at += CONCURRENT_REQUESTS) {
     const batch = targets.slice(at, at + CONCURRENT_REQUESTS);
     const outcomes = await Promise.all(
       batch.map((target) => requestOutcome(session, { request: "cleanup", ...target })),
     );
-    for (const line of outcomes.flatMap(({ skipped, text }) => skipped ?? skippedByText(text)))
-      call.context.printError(`${line}\n`);
+    for (const line of outcomes.flatMap(({ skipped = [] }) => skipped)) call.context.printError(`${line}\n`);
   }
 }
 

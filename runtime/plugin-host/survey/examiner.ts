@@ -28,8 +28,6 @@ export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
   readonly isMentioned?: boolean;
   /** It is only a neighbour of a named file. */
   readonly isUnnamed?: boolean;
-  /** Release 0.3.0 would not find it. */
-  readonly isInferred?: boolean;
   /** The administrator has declared it, and with it the files below it. */
   readonly namesAll?: boolean;
   /** Each node has its own content. */
@@ -83,13 +81,12 @@ function isBackup(name: string, neighbours: ReadonlySet<string>): boolean {
   });
 }
 
-function identified({ path, kind, isUnnamed, isInferred }: WantedFile, realPath = path) {
+function identified({ path, kind, isUnnamed }: WantedFile, realPath = path) {
   return {
     path: printableName(path),
     ...(realPath !== path && { realPath: printableName(realPath) }),
     kind,
     ...(isUnnamed && { isUnnamed }),
-    ...(isInferred && { isInferred }),
   };
 }
 

@@ -7,7 +7,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { mountTable } from "../../os/files/mounts.ts";
-import { fileCall, isForeign, visibleFacts } from "../../os/files/resource-files.ts";
+import { fileCall, visibleFacts } from "../../os/files/resource-files.ts";
 import { isOnSharedStorage } from "../../os/files/storage.ts";
 import { followLinks } from "../capabilities/files/links.ts";
 import type { WantedFile } from "./examiner.ts";
@@ -49,10 +49,6 @@ export class Mentions {
   /** All absolute paths in the texts that were read, whether or not they are inputs. */
   readonly allPaths = new Set<string>();
   readonly #origins = new Map<string, Origin>();
-  /**
-   * The paths that a node of release 0.3.0 does not find: it follows no relative path, pattern or other file system.
-   */
-  readonly #inferred = new Set<string>();
   readonly #mountPoints: readonly string[];
   readonly #mounts = mountTable();
 
@@ -71,15 +67,12 @@ export class Mentions {
       isOptional: true,
       isMentioned: origin === "mentioned",
       isUnnamed: origin === "neighbour",
-      isInferred: this.#inferred.has(path),
     }));
   }
 
-  add(paths: readonly string[], origin: Origin, isInferred = false): void {
+  add(paths: readonly string[], origin: Origin): void {
     for (const path of paths) {
-      const known = this.#origins.get(path);
-      if (known === undefined && isInferred) this.#inferred.add(path);
-      if (known === undefined || origin === "mentioned") this.#origins.set(path, origin);
+      if (!this.#origins.has(path) || origin === "mentioned") this.#origins.set(path, origin);
     }
   }
 
@@ -112,7 +105,7 @@ export class Mentions {
         for (const path of modules) if (words.has(basename(path, extension))) imported.add(path);
       }
 
-      for (const path of modules) this.add([path], imported.has(path) ? "mentioned" : "neighbour", isForeign(script));
+      for (const path of modules) this.add([path], imported.has(path) ? "mentioned" : "neighbour");
     }
   }
 
@@ -122,7 +115,7 @@ export class Mentions {
       const source = basename(pattern).replace(/[^\w*?]/g, "\\$&");
       const matcher = new RegExp(`^(?!\\.)${source.replace(/\*+/g, ".*").replaceAll("?", ".")}$`);
       for (const path of await this.#filesIn(dirname(pattern)))
-        if (matcher.test(basename(path))) this.#addWithinLimit(path, true);
+        if (matcher.test(basename(path))) this.#addWithinLimit(path);
     }
   }
 
@@ -134,10 +127,9 @@ export class Mentions {
       const text = await this.read(path);
       const absolute = pathsIn(text);
       const relative = [...new Set(text.match(RELATIVE_PATH))].map((name) => resolve(dirname(path), name));
-      for (const next of absolute.filter(isInput))
-        this.#addWithinLimit(next, isForeign(path) || this.#inferred.has(path));
+      for (const next of absolute.filter(isInput)) this.#addWithinLimit(next);
       for (const next of relative.filter(isInput))
-        if ((await this.#located(next, "file")) !== undefined) this.#addWithinLimit(next, true);
+        if ((await this.#located(next, "file")) !== undefined) this.#addWithinLimit(next);
 
       // A bare `*.conf` is more often a filter than an include.
       const patterns = [...absolute, ...relative.filter((next) => dirname(next) !== dirname(path))];
@@ -145,8 +137,8 @@ export class Mentions {
     }
   }
 
-  #addWithinLimit(path: string, isInferred: boolean): void {
-    if (this.#origins.has(path) || this.#origins.size < MAX_MENTIONED_PATHS) this.add([path], "mentioned", isInferred);
+  #addWithinLimit(path: string): void {
+    if (this.#origins.has(path) || this.#origins.size < MAX_MENTIONED_PATHS) this.add([path], "mentioned");
     else this.gaps.push(`Its settings refer to more than ${MAX_MENTIONED_PATHS} paths.`);
   }
 

@@ -10,7 +10,7 @@ import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { listProperty, unitProperty } from "../../../sdk/systemd/properties.ts";
 import { unitOf } from "../../model/agent-names.ts";
 import type { FilesRequest } from "../../model/records/preflight/survey.ts";
-import { isForeign, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
+import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findInstalled } from "../../os/programs/find-program.ts";
 import { interpreterProblem } from "../../os/programs/interpreter.ts";
@@ -79,7 +79,7 @@ function customaryPaths(name: string): string[] {
 /**
  * The files of a unit: its programs, the files that systemd reads for it, and those that its commands and settings
  * mention. `shown` is the output of `systemctl show`. In each file, `granted: "/"` lets the node read it whoever owns
- * it, and `isInferred` marks what a node of 0.3.0 would not find (examiner.ts).
+ * it.
  */
 export async function unitFiles(shown: RunResult, mountPoints: readonly string[] = []): Promise<ServiceFiles> {
   const user = unitProperty(shown, "User") || undefined;
@@ -97,11 +97,11 @@ export async function unitFiles(shown: RunResult, mountPoints: readonly string[]
   const fragments = ["FragmentPath", "SourcePath"].flatMap((name) => unitProperty(shown, name) || []);
   const definitions = [...fragments, ...listProperty(shown, "DropInPaths")];
   const environment = environmentFiles(shown);
-  const readBySystemd: Pick<WantedFile, "path" | "isOptional" | "isInferred">[] = [];
+  const readBySystemd: Pick<WantedFile, "path" | "isOptional">[] = [];
   const mentions = new Mentions(mountPoints);
   for (const path of definitions) {
     const credentials = (await mentions.read(path)).match(CREDENTIAL) ?? [];
-    readBySystemd.push({ path }, ...credentials.map((name) => ({ path: name, isInferred: isForeign(path) })));
+    readBySystemd.push({ path }, ...credentials.map((name) => ({ path: name })));
   }
 
   const directory = unitProperty(shown, "WorkingDirectory").replace(/^[!-]/, "");
@@ -110,7 +110,7 @@ export async function unitFiles(shown: RunResult, mountPoints: readonly string[]
   const text = [...args, ...scripts, unitProperty(shown, "Environment")].join("\n");
   mentions.add(inputsIn(text.replace(SEARCH_PATH, "")), "mentioned");
   for (const { path } of environment)
-    mentions.add(inputsIn((await mentions.read(path)).replace(SEARCH_PATH, "")), "mentioned", isForeign(path));
+    mentions.add(inputsIn((await mentions.read(path)).replace(SEARCH_PATH, "")), "mentioned");
 
   const configurationDirectories = listProperty(shown, "ConfigurationDirectory").map((name) => `/etc/${name}`);
   mentions.add(

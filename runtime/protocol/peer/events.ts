@@ -17,13 +17,7 @@ export const eventQuerySchema = closed({
   node: Type.Optional(name),
   /** Case-insensitive substring. */
   text: Type.Optional(name),
-  code: Type.Optional(
-    Type.String({
-      maxLength: 1_024,
-      description:
-        "From feature level 8. An older member searches only its latest `limit` events, except for `departed` and `fenced`.",
-    }),
-  ),
+  code: Type.Optional(name),
   limit: Type.Integer({ minimum: 1, maximum: MAX_EVENTS }),
 });
 export type EventQuery = Infer<typeof eventQuerySchema>;

@@ -107,7 +107,11 @@ const METHODS = {
   powers: { params: {}, result: powers, timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS, isDiagnostic: true },
   /** Runs the health check. The timeout is several times that of the programs it starts. */
   checkup: {
-    params: { asksScripts: Type.Optional(Type.Boolean()), wantsCodes: Type.Optional(Type.Boolean()) },
+    params: {
+      asksScripts: Type.Optional(Type.Boolean()),
+      /** Only nodes below `FEATURES.unaskedCodes` heed it. */
+      wantsCodes: Type.Optional(Type.Boolean()),
+    },
     result: {
       /** When the request arrived and when the response left, by the peer's clock. */
       heardEpochMs: epochMs,

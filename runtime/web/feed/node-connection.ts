@@ -4,7 +4,6 @@ import { type Connection, connectApi } from "../../client/connection.ts";
 import { type Cluster, connect } from "../../client/mod.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 
 const PROBE_INTERVAL_MS = 500;
 /** Silence is counted in timer intervals, so that time in which this process gets no CPU does not count. */
@@ -27,7 +26,7 @@ interface ReadOptions extends Audience {
 /** A connection to which the ACLs of `aclUser` apply; without one, those of this process. */
 export async function connectAs(socket: string, aclUser: string | undefined, timeoutMs?: number): Promise<Connection> {
   const connection = await connectApi(socket, given({ timeoutMs }));
-  if (aclUser === undefined || (connection.hello.featureLevel ?? 1) < FEATURES.acls) return connection;
+  if (aclUser === undefined) return connection;
   try {
     await connection.call("act-as", { user: aclUser }, { timeoutMs: QUERY_TIMEOUT_MS });
     return connection;
@@ -44,8 +43,7 @@ export async function connectReadOnly(
 ): Promise<Cluster> {
   const connection = await connectAs(socket, aclUser, timeoutMs);
   try {
-    const params = keepOutput && (connection.hello.featureLevel ?? 1) >= FEATURES.serviceOutput ? { keepOutput } : {};
-    await connection.call("look-only", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    await connection.call("look-only", keepOutput ? { keepOutput } : {}, { timeoutMs: QUERY_TIMEOUT_MS });
     return await connect({ connection });
   } catch (error) {
     connection.close();

@@ -1,6 +1,4 @@
 // The cluster's tokens, with real nodes and a real console on each.
-//
-// The commit 7e4af94 is release 0.1.0, and 83d274e is 0.2.0.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -12,7 +10,6 @@ import { issueToken } from "../../../runtime/web/auth/token.ts";
 import { connectReadOnly } from "../../../runtime/web/feed/node-connection.ts";
 import { eventually } from "../../eventually.ts";
 import { Cluster, type ClusterNode, configuration, WAIT_MS } from "../../lab/cluster.ts";
-import { releaseMissing, releaseProgram } from "../../releases.ts";
 import { type Headers, logIn, openFeed, send, spawnWeb } from "./http-client.ts";
 
 const LIMIT = { timeout: 4 * WAIT_MS };
@@ -113,30 +110,4 @@ test("tokens and revocations belong to the cluster", LIMIT, async (t) => {
       [alice.id],
     );
   });
-});
-
-test("beside release 7e4af94, its tokens work and can be revoked, and no hash is replicated", {
-  ...LIMIT,
-  skip: releaseMissing("7e4af94", "83d274e"),
-}, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 2 });
-  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
-  const old = releaseProgram("7e4af94");
-  cluster.start(n1, {}, old);
-  cluster.start(n2, {}, releaseProgram("83d274e"));
-  await cluster.together(n1, n2);
-  const two = await consoleOn(t, cluster, n2);
-  const create = `"${process.execPath}" "${old}" web token create carol --dir ${two.directory} --json`;
-  const { token } = JSON.parse(await cluster.sh(n2, create));
-  assert.deepEqual(await two.login(token), ACCEPTED);
-
-  const client = await connect({ socket: n2.socketPath });
-  t.after(client.close);
-  const { record } = issueToken({ name: "dave", role: "reader" }, Date.now(), 60_000);
-  await assert.rejects(addWebToken(client.connection, record), { code: "node-too-old" });
-
-  const { revoked, warnings } = await two.token("revoke", "carol", "--dir", two.directory);
-  assert.equal(revoked.length, 1);
-  assert.match(warnings.join(), /\bn1\b/);
-  assert.deepEqual(await two.login(token), INVALID);
 });

@@ -25,7 +25,7 @@ import { didYouMean } from "../../../runtime/model/nearest.ts";
 import type { AvailabilityRecord } from "../../../runtime/model/records/availability/record.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
-import { type Diagnostic, problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
+import { problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
@@ -206,8 +206,6 @@ export class FakeNode {
   onRequest: () => void = () => {};
   editStatus: (report: StatusReport) => StatusReport = (report) => report;
   editOverview: (status: ApiResult<"overview">) => ApiResult<"overview"> = (status) => status;
-  /** What `cib-check` reports about the quorum settings. */
-  quorumProblems: readonly Diagnostic[] = [];
   machines: ApiResult<"checkup">["nodes"] = HEALTH_CHECKS;
   /** Default: that of `POWER_VIEWS`. */
   board: ApiResult<"fencing"> | undefined;
@@ -333,7 +331,7 @@ export class FakeNode {
       "plugin-calls": ({ after }) => (after === undefined ? { calls: [], last: 0 } : new Promise(() => undefined)),
       "plugin-prove": (wish) => this.plugins.prove(wish),
       "cib-check": async ({ configuration }) => ({
-        problems: [...(await checkUse(configuration, bundledManifest)), ...this.quorumProblems],
+        problems: await checkUse(configuration, bundledManifest),
       }),
       events: (question) => {
         const events = this.events

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { editNodeState, withTransientAttribute } from "../../../runtime/formats/simulate/status-edit.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
-import { twoNodesProblems } from "../../../runtime/model/two-nodes.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
@@ -45,7 +44,7 @@ async function cluster(t: TestContext, count: number, online = count, incarnatio
   return node;
 }
 
-/** Adds the quorum rules to the node's status report. Nodes of earlier releases omit them. */
+/** Adds the quorum rules to the node's status report. */
 function withRules(
   node: FakeNode,
   rules: Omit<NonNullable<StatusReport["quorum"]>, "neededVotes">,
@@ -112,14 +111,6 @@ for (const [settings, rules, code] of [
 
   test(`one of two nodes with ${settings} ${outcome}`, async (t) => {
     const node = withRules(await cluster(t, 2), quorum);
-    assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, code);
-  });
-
-  test(`one of two nodes of an earlier release with ${settings} ${outcome}`, async (t) => {
-    const node = await cluster(t, 2);
-    const nodes = [1, 2].map((id) => ({ id, votes: 1 }));
-    const mode = quorum.twoNode ? "fence" : quorum.autoTieBreaker ? "lowest-id" : "majority";
-    node.quorumProblems = twoNodesProblems({ quorum: { mode, nodes, acceptLoss: false } });
     assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, code);
   });
 }

@@ -51,10 +51,9 @@ test("another feature level is reported, even if the node does not respond", () 
   assert.doesNotMatch(findings(undefined), /feature level/);
 });
 
-test("only the older node is told to restart, and keeps its services if it can", () => {
+test("only the older node is told to restart, and keeps its services", () => {
   assert.match(findings("1.1.0"), /^n2: .*--keep-services.*$/);
   assert.match(findings("1.10.0+5d6e7f8"), /^n1: .*--keep-services.*$/);
-  assert.match(findings("0.1.0", 1), /^n2: .*systemctl restart.*$/);
   assert.doesNotMatch(findings("1.2.3+5d6e7f8"), /systemctl/);
 });
 

@@ -4,17 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ORDINARY_START_MS, statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
-import { connectApi } from "../../../runtime/client/connection.ts";
 import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
-import { readStatus } from "../../../runtime/client/read-status.ts";
 import { withRedactedTexts } from "../../../runtime/client/redacted.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
-import { START_OVERRIDE_COMMAND } from "../../../runtime/kernel/quorum/recovery.ts";
 import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { distrustByText, hasFailedReloadByText } from "../../../runtime/protocol/older-texts.ts";
 import { formatFalseOff } from "../../../runtime/services/fencer/trust.ts";
-import { FakeNode } from "../cli/fake-node.ts";
 
 function report(plugins: StatusReport["plugins"], alertProblems: readonly string[] = []): StatusReport {
   return {
@@ -100,10 +96,9 @@ test("advice is shown, and is no problem", () => {
 });
 
 test("the disaster recovery steps are shown only after a long wait, or on request", () => {
-  const released = { reason: `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.` };
-  const reworded = { reason: "No quorum. Consider accept-loss.", advisesRecovery: true };
+  const why = { reason: "No quorum. Consider accept-loss.", advisesRecovery: true };
   // `epochMs` is the node's uptime. A `seniority` of 0 means that the node has just started.
-  const text = (epochMs: number, seniority: number, isFull = false, why: typeof released = reworded): string => {
+  const text = (epochMs: number, seniority: number, isFull = false): string => {
     const members = [{ id: 1, incarnation: 1, featureLevel: 5, primaryNumber: 3, seniority }];
     const status = statusOfReport({
       ...report({ confinement: "sandboxed", held: "", used: [] }),
@@ -128,7 +123,6 @@ test("the disaster recovery steps are shown only after a long wait, or on reques
   };
   assert.match(text(1_000, 0), /n1 started and is waiting for n2\./);
   assert.doesNotMatch(text(1_000, 0), /accept-loss/);
-  assert.doesNotMatch(text(1_000, 0, false, released), /accept-loss/, "a node of an earlier release");
   assert.match(text(1_000, 0, true), /accept-loss/);
   assert.match(text(ORDINARY_START_MS, 0), /accept-loss/);
   assert.match(text(1_000, 1), /accept-loss/, "a running cluster has lost its quorum");
@@ -183,17 +177,6 @@ test("redaction covers the facts of a problem and its wording, but not its code"
     assert.doesNotMatch(JSON.stringify(status), /hunter2/);
     assert.match(JSON.stringify(status), /link-lost/);
   }
-});
-
-test("the problems of an earlier release get their codes from its report", async (t) => {
-  const node = await FakeNode.start();
-  t.after(() => node.stop());
-  const connection = await connectApi(node.socket);
-  t.after(() => connection.close());
-
-  const { reportedProblems, ...overview } = statusOfReport(TROUBLED);
-  t.mock.method(connection, "call", async (method: string) => (method === "overview" ? overview : TROUBLED));
-  assert.deepEqual((await readStatus(connection)).reportedProblems, reportedProblems);
 });
 
 test("the facts that this release still sends as text are recognised", () => {

@@ -14,7 +14,6 @@
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { runsServices } from "../../../kernel/quorum/unfenced.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { implyingBundle } from "../../../model/cib/implicit-resources.ts";
 import { agentOf, baseId } from "../../../model/cib/resources.ts";
@@ -23,7 +22,7 @@ import { prerequisitesOf } from "../../../model/dependencies.ts";
 import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import type { StrayScope } from "../../../model/records/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../../../model/records/preflight/suppliers.ts";
-import { REFRESH_TIMEOUT_MS, type Survey, withoutDetails } from "../../../model/records/preflight/survey.ts";
+import { REFRESH_TIMEOUT_MS, type Survey } from "../../../model/records/preflight/survey.ts";
 import {
   hasStartParameters,
   identityOf,
@@ -164,8 +163,6 @@ export class Preflights {
   /** The <lrm> from which the presences were read. */
   #histories: Element | undefined;
   #published: Publication = { text: null, atMs: Number.NEGATIVE_INFINITY, isOutdated: false };
-  /** All members understand the details of a survey. */
-  #showsDetails = true;
   #yieldingSinceMs: number | undefined;
   #cancelStep: Cancel | undefined;
   #cancelRound: Cancel | undefined;
@@ -513,20 +510,12 @@ export class Preflights {
     if (JSON.stringify(found) !== JSON.stringify(this.#found)) this.#published.isOutdated = true;
     this.#found = found;
 
-    const members = host.standing?.view.members ?? [];
-    const showsDetails = members.every(({ featureLevel }) => featureLevel >= FEATURES.surveyDetails);
-    if (showsDetails !== this.#showsDetails)
-      this.#published = { ...this.#published, atMs: -Infinity, isOutdated: true };
-    this.#showsDetails = showsDetails;
-
     const isIdle = this.#due.size === 0 && this.#checking.size === 0 && this.#strayChecks.isIdle;
     const intervalMs = Math.max(PUBLISH_INTERVAL_MS, this.#entries.size * PUBLISH_INTERVAL_MS_PER_RESOURCE);
     const isDue = isIdle || timers.nowMs() >= this.#published.atMs + intervalMs;
     if (this.#published.isOutdated && isDue && this.#secretNames !== undefined) {
       const results = [...this.#entries.values()].flatMap(({ target, result, survey }) =>
-        result === undefined
-          ? []
-          : [[target, result, showsDetails ? survey : survey && withoutDetails(survey)] as const],
+        result === undefined ? [] : [[target, result, survey] as const],
       );
       const { strays, sightings } = found;
       const isEmpty = results.length + strays.length + sightings.length === 0;

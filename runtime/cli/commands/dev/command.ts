@@ -15,5 +15,5 @@ export const devCommand = changeVerb("dev", "reload a plugin on each change, in 
     ]),
   )
   .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
-  .option("--allow-older-nodes", "continue even if it may use features that nodes of an older release lack")
+  .option("--allow-older-nodes", "has no effect; accepted for existing scripts")
   .runs(() => import("./cluster-choice.ts"), "developInCluster");

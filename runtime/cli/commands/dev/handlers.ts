@@ -4,7 +4,6 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { checkOlderNodes } from "../../../client/older-nodes.ts";
 import { bundlePlugin } from "../../../client/plugins/bundle.ts";
 import { commit, type PluginOptions } from "../../../client/plugins/install.ts";
 import { OFFER_TIMEOUT_MS, offerBundle, refuseTakenName, versionOf } from "../../../client/plugins/offer.ts";
@@ -15,7 +14,6 @@ import { permissionChanges } from "../../../model/records/plugin-lock.ts";
 import { errorText } from "../../../os/errors.ts";
 import { codeFrame, openPackage } from "../../../plugin-host/bundling.ts";
 import type { Push } from "../../../protocol/control/schema.ts";
-import { isAboutVersionOf } from "../../../protocol/older-texts.ts";
 import { reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { applyOptions } from "../../run-change.ts";
@@ -32,7 +30,6 @@ const UNCHANGED = "The plugin has not changed.";
 export interface DevFlags extends ChangeOptions {
   readonly throwaway?: true;
   readonly fullTrust?: true;
-  readonly allowOlderNodes?: true;
 }
 
 /** Runs until Ctrl-C. */
@@ -41,7 +38,7 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
   const stop = io.interrupted();
 
   const run = async (session: Session, { approve }: PluginOptions): Promise<void> => {
-    const events = new VersionEvents(io, session.hello.featureLevel);
+    const events = new VersionEvents(io);
     await session.subscribe(0, (push) => events.receive(push));
 
     // A missing path cannot be watched; bundling reports it properly.
@@ -125,8 +122,6 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const signed = { bundle: await bundlePlugin(spec), signatures: [] };
   const offer = await offerBundle(session, signed);
   const { kind, name, permissions } = offer.plugin;
-  const note = await checkOlderNodes(session, offer.plugin, options);
-  if (note !== undefined) io.err(`\n${note}\n`);
   for (const warning of offer.plugin.warnings ?? []) io.err(`Warning: ${warning}\n`);
 
   const known = findLocked((await queryCib(session)).cib, name, kind);
@@ -198,21 +193,18 @@ function frameOf(message: string, directory: string): string {
 class VersionEvents {
   plugin = "";
   readonly #io: CliIo;
-  readonly #featureLevel: number | undefined;
   /** The buffered events. Undefined while events are printed at once. */
   #held: string[] | undefined;
   /** When the last deployment started. */
   #startMs = 0;
   #onPrinted: () => void = () => undefined;
 
-  constructor(io: CliIo, featureLevel: number | undefined) {
+  constructor(io: CliIo) {
     this.#io = io;
-    this.#featureLevel = featureLevel;
   }
 
   receive(push: Push): void {
-    if (push.push !== "event" || this.plugin === "") return;
-    if (!isAboutVersionOf(this.plugin, push.event, this.#featureLevel)) return;
+    if (push.push !== "event" || push.event.plugin !== this.plugin) return;
 
     const { text } = push.event;
     if (this.#held === undefined) this.#print(text);

@@ -25,8 +25,7 @@ const authoring = () => import("./authoring.ts");
 const PACKAGE = "a file, a directory, a tarball (.tgz), its HTTPS URL, or the name of an npm package";
 const NAME = "as shown by plugin list";
 const KIND = `if several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
-const OLDER_NODES =
-  "continue even if it may use features that nodes of an older release lack; they may be fenced for it";
+const OLDER_NODES = "has no effect; accepted for existing scripts";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): use it unchanged";
 
 const withPackage = (command: Definition) =>

@@ -30,7 +30,7 @@ function shortDigest(sha512: string): string {
 }
 
 export function reviewLines(
-  { candidate, installed, grants, traits, parameters, olderNodes, trial, warnings }: Review,
+  { candidate, installed, grants, traits, parameters, trial, warnings }: Review,
   { without, canaryMs }: { readonly without?: readonly string[] | undefined; readonly canaryMs: number },
   options: RenderOptions,
 ): string[] {
@@ -56,7 +56,6 @@ export function reviewLines(
     ...(withheld.length === 0 ? [] : [`Not granted: ${withheld.join(", ")}.`]),
     ...traitLines(offer.plugin.traits, options),
     ...(changes.length === 0 ? [] : ["", ...changes]),
-    ...(olderNodes === undefined ? [] : ["", olderNodes]),
     ...(trial === undefined ? [] : ["", ...trialLines(trial, canaryMs, options)]),
     ...warnings,
   ];

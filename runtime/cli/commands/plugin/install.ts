@@ -29,7 +29,6 @@ export interface PluginFlags extends ChangeOptions {
   readonly sha512?: string;
   readonly signature?: readonly string[];
   readonly without?: readonly string[];
-  readonly allowOlderNodes?: true;
   readonly pending?: true;
   readonly update?: true;
   readonly force?: true;

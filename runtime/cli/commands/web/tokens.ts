@@ -35,7 +35,7 @@ const DAY_MS = 86_400_000;
 const HOLDER = /^[\p{L}\p{N}][\p{L}\p{M}\p{N} .'_@+-]{0,63}$/u;
 
 /** Error codes which mean that the cluster could not be asked, or has certainly changed nothing. */
-const NO_CLUSTER = ["not-running", "socket-permission", "not-allowed", "node-too-old", "no-quorum", "unavailable"];
+const NO_CLUSTER = ["not-running", "socket-permission", "not-allowed", "no-quorum", "unavailable"];
 
 /** `cluster`: valid on every node. `node`: stored in the directory of this machine. */
 type Scope = "cluster" | "node";
@@ -116,13 +116,11 @@ export async function revokeTokens(io: CliIo, flags: TokenFlags, which: string):
   if (problem !== undefined && (local.length === 0 || known?.tokens.some((token) => isNamedBy(token, which))))
     throw notRevoked(problem, local.length, known !== undefined);
 
-  const revoked = describedAll(result?.revoked ?? [], local);
-  const older = result?.olderNodes.join(", ") || undefined;
+  const revoked = describedAll(result ?? [], local);
   const warnings = warn(
     io,
     problem &&
       `Only this machine knows of the revocation. Repeat it when the cluster accepts changes. ${problem.message}`,
-    older && `Consoles of an older release ignore this revocation. Repeat it on ${older}.`,
   );
   if (revoked.length === 0)
     throw notFound(

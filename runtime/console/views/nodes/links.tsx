@@ -54,7 +54,7 @@ export function LinksCard({ version, only }: { version: string; only?: string })
 }
 
 function usePolling({ data, reload }: QueryState<Links>): void {
-  const isPolled = data?.isCostly !== true && data?.isMeasured !== false && freshness.value.state === "live";
+  const isPolled = data?.isMeasured !== false && freshness.value.state === "live";
   useEffect(() => {
     if (!isPolled) return;
     const timer = setInterval(() => document.hidden || reload(), POLL_MS);

@@ -58,10 +58,7 @@ const fileSchema = closed({
   fullDigest: Type.Optional(line),
   /** No declaration and no configuration names it: it was found in a directory. */
   isUnnamed: Type.Optional(Type.Literal(true)),
-  /**
-   * The file was found by a method that nodes of feature level 7 lack, so their lists (`withoutDetails`) may not have
-   * it.
-   */
+  /** Ignored. Only nodes below `FEATURES.unmarkedFiles` send it. */
   isInferred: Type.Optional(Type.Literal(true)),
   /** It should be equal on all nodes, but the digests or entries do not cover all of its content. */
   isUnread: Type.Optional(Type.Literal(true)),
@@ -96,7 +93,7 @@ const filesSchema = closed({
   incomplete: Type.Optional(line),
   /**
    * What neither a summary nor the proof of a drill covers: leftovers, special files, directories that were not
-   * entered, names that are no text, and mentioned files that are missing. Absent in a list without details.
+   * entered, names that are no text, and mentioned files that are missing.
    */
   extras: Type.Optional(fileList),
   identities: Type.Optional(Type.Immutable(Type.Array(identitySchema, { maxItems: MAX_IDENTITIES }))),
@@ -133,25 +130,3 @@ export const surveySchema = closed({
   files: Type.Optional(filesSchema),
 });
 export type Survey = Type.Static<typeof surveySchema>;
-
-const LACKS_DETAILS = "The cluster has a node of an earlier release, so less is compared.";
-
-/**
- * The survey as feature level 7 (an earlier release's protocol) has it. Such a node rejects a survey with other
- * members.
- */
-export function withoutDetails(survey: Survey): Survey {
-  if (survey.files === undefined) return survey;
-
-  const { files, ...data } = survey;
-  const { extras = [], identities = [], privateDirectories: _, ...list } = files;
-  if (list.entries.length === 0 && identities.length > 0) return data;
-
-  const entries = list.entries
-    .filter(({ isInferred }) => !isInferred)
-    .map(({ fullDigest: _digest, isUnnamed: _unnamed, isUnread: _unread, ...file }) =>
-      file.summary === undefined ? file : { ...file, summary: { present: file.summary.present } },
-    );
-  const isLess = entries.length < list.entries.length || extras.some(({ state }) => state !== "missing");
-  return { ...data, files: { ...(isLess && { incomplete: LACKS_DETAILS }), ...list, entries } };
-}

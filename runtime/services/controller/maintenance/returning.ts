@@ -12,7 +12,6 @@ import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { statusBoot } from "../../../model/fencing/boots.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
-import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
@@ -30,7 +29,7 @@ import { leftoversIn } from "./left-running.ts";
 /** Names the incarnation whose attributes were restored, in <node_state>. */
 const RESTORED = "systole-restored";
 
-const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
+const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
 
 /**
  * Whether a transient attribute passes to the node's next incarnation. Those of the shutdown do not. Neither do those

@@ -14,12 +14,7 @@ import { knownFaults } from "../../../../runtime/advice/standbys/known-faults.ts
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
 import { privateNameRedactor } from "../../../../runtime/model/records/preflight/private-names.ts";
-import {
-  type DataLocation,
-  type NamedIdentity,
-  type SurveyedFile,
-  withoutDetails,
-} from "../../../../runtime/model/records/preflight/survey.ts";
+import type { DataLocation, NamedIdentity, SurveyedFile } from "../../../../runtime/model/records/preflight/survey.ts";
 import { basisOf, type NodeResult, resultEdits } from "../../../../runtime/model/records/proofs.ts";
 import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
@@ -156,24 +151,6 @@ test("what is unread is a limit, and a file that the standby's own settings name
 
   const n2 = { entries: [EDITED], extras: [{ ...GONE, path: SITE.path }] };
   assert.equal(outcome(db, { n1: { entries: [MAIN, SITE] }, n2 }), "difference n2, fault n2");
-});
-
-test("a list without details has the members of 0.3.0, and its stray files are no faults", () => {
-  const entries = [ETC, { ...MAIN, fullDigest: "a", isUnread: true } as const, COPY, strayTree(70)];
-  const detailed = { keyId: "key", entries, extras: [], privateDirectories: ["/etc"] };
-  const { files } = withoutDetails({ data: [], files: detailed });
-  const plain = [ETC, MAIN, file(COPY.path), { ...tree(70), summary: { present: 70 } }];
-  assert.deepEqual(files, { keyId: "key", entries: plain });
-
-  const standby = { node: "n2", keyId: "key", entries: [ETC, MAIN, strayTree(70)], extras: [] };
-  const rules = { accepted: [], declared: [], isSymmetric: false, mayUseOthers: false };
-  const severities = fileDifferences({ ...files, node: "n1" }, standby, rules).map(({ severity }) => severity);
-  assert.deepEqual(severities, ["difference"]);
-
-  const inferred = { keyId: "key", entries: [MAIN, { ...SITE, isInferred: true } as const], extras: [] };
-  const earlier = { node: "n2", keyId: "key", entries: [MAIN] };
-  assert.deepEqual(withoutDetails({ data: [], files: inferred }).files?.entries, [MAIN]);
-  assert.deepEqual(fileDifferences({ ...inferred, node: "n1" }, earlier, rules), []);
 });
 
 test("identities are compared where they matter", () => {

@@ -442,20 +442,6 @@ const withFiles = (...paths) => ({
   files: { keyId: "k", entries: paths.map((path) => ({ path, kind: "content", state: "present" })) },
 });
 
-test("the details of a survey are published only while all members understand them", async () => {
-  const plain = withFiles("/srv/page");
-  const detailed = { ...plain, files: { ...plain.files, extras: [] } };
-  const node = start({ resources: primitive("web"), running: ["web"], survey: () => detailed });
-  const publishedAt = async (featureLevel) => {
-    node.host.standing.view.members = [{ featureLevel }];
-    node.preflights.changed();
-    await node.pass(1_000);
-    return Object.values(JSON.parse(node.writes.at(-1)).surveys);
-  };
-  // The feature level 8 has introduced the details.
-  assert.deepEqual([await publishedAt(7), await publishedAt(8), await publishedAt(7)], [[plain], [detailed], [plain]]);
-});
-
 test("files are surveyed with a key for each resource, and in each round while a peer lists others", async () => {
   const keys = [];
   const survey = (_id, { key }) => keys.push(key) && withFiles("/srv/page", "/srv/hunter22");

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { mock, type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
 import { EventHistory, eventFilter, findEvents } from "../../../../runtime/node/events/event-history.ts";
 import { ObserverScope } from "../../../../runtime/node/observers.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
@@ -99,12 +98,7 @@ test("all members are queried, duplicates are merged, and unresponsive members a
   ];
   const { node } = rpcNetwork(3, { dead: [3] });
   for (const [at, own] of seen.entries()) serveEvents(node(at + 1), async () => own);
-  const pending = collectEvents(
-    node(1),
-    ALL,
-    (id) => `n${id}`,
-    () => FEATURE_LEVEL,
-  );
+  const pending = collectEvents(node(1), ALL, (id) => `n${id}`);
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
   mock.timers.tick(5_000);
   const answer = await pending;
@@ -138,17 +132,7 @@ test("a list of resources crosses the network without a member that older nodes 
     sent.map((one) => "resources" in one),
     [false],
   );
-  assert.deepEqual(
-    (
-      await collectEvents(
-        node(1),
-        ALL,
-        (id) => `n${id}`,
-        () => FEATURE_LEVEL,
-      )
-    ).events,
-    [{ ...down, recordedBy: ["n2"] }],
-  );
+  assert.deepEqual((await collectEvents(node(1), ALL, (id) => `n${id}`)).events, [{ ...down, recordedBy: ["n2"] }]);
 });
 
 test("the plugin of an event is not sent to other nodes, of which older ones would refuse it", async () => {
@@ -159,30 +143,27 @@ test("the plugin of an event is not sent to other nodes, of which older ones wou
   assert.deepEqual((await node(1).call(2, "events", { question: ALL }))?.events, [updated]);
 });
 
-test("a search by code finds old events on every member, and sends no code to one of level 7", async () => {
+test("a search by code finds old events on every member", async () => {
   const history = (name: string, epochMs: number) => [
     event(epochMs, `${name} is off: power says so`, { kind: "fence", code: "fenced" }),
     event(epochMs + 1, `the light of ${name} is off: it is day`),
     ...[10, 11, 12].map((later) => event(epochMs + later, `web stops beside ${name}`)),
   ];
   const { node } = rpcNetwork(2);
-  const codes = new Map<number, string | undefined>();
   for (const id of [1, 2])
     serveEvents(node(id), async (query) => {
-      codes.set(id, query.code);
       return history(`m${id}`, 100 * id)
         .filter(eventFilter(query))
         .slice(-query.limit);
     });
 
   const query = { ...ALL, code: "fenced", limit: 2 };
-  const { events } = await collectEvents(node(1), query, String, (id) => (id === 1 ? 8 : 7));
+  const { events } = await collectEvents(node(1), query, String);
 
   assert.deepEqual(
     events.map(({ epochMs }) => epochMs),
     [100, 200],
   );
-  assert.deepEqual([codes.get(1), codes.get(2)], ["fenced", undefined]);
 });
 
 test("the reasons of a plan are emitted shortly after, with the plan's time; of too many plans, only the latest", async (t) => {

@@ -6,11 +6,10 @@ import { collectHealthChecks, serveHealthCheck } from "../../../../runtime/node/
 import type { MachineResult } from "../../../../runtime/protocol/peer/health-check.ts";
 import { rpcNetwork } from "./network.ts";
 
-const UNCODED = { topic: "space", text: "The disk is full.", command: "df" } as const;
-const FULL: MachineResult = { code: "space-low", ...UNCODED };
+const FULL: MachineResult = { code: "space-low", topic: "space", text: "The disk is full.", command: "df" };
 
 /** Two nodes with the given one-way latency. The second one's clock is ahead, and its health check takes 100 ms. */
-function twoNodes(aheadMs: number, latencyMs: number, params = { wantsCodes: true }) {
+function twoNodes(aheadMs: number, latencyMs: number) {
   let nowMs = 1_000_000;
   const { node } = rpcNetwork(2, { onDeliver: () => (nowMs += latencyMs) });
   const check = async (): Promise<readonly MachineResult[]> => {
@@ -20,7 +19,7 @@ function twoNodes(aheadMs: number, latencyMs: number, params = { wantsCodes: tru
   const [own, ahead] = [() => nowMs, () => nowMs + aheadMs];
   serveHealthCheck(node(1), "1.0", async () => [], own);
   serveHealthCheck(node(2), "2.0", check, ahead);
-  return collectHealthChecks(node(1), own, () => params);
+  return collectHealthChecks(node(1), own);
 }
 
 test("each node reports its findings, its release and its clock offset", async () => {
@@ -37,11 +36,6 @@ test("each node reports its findings, its release and its clock offset", async (
       { from: 2, answer: { version: "2.0", findings: [FULL], clockAheadMs } },
     ]);
   }
-});
-
-test("a node that does not ask for codes gets none, because an earlier release would drop the answer", async () => {
-  const [, peer] = await twoNodes(0, 0, {});
-  assert.deepEqual(peer.answer.findings, [UNCODED]);
 });
 
 test("an unresponsive node is named after a timeout", async (t) => {

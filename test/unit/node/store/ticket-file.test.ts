@@ -5,11 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { parseXml } from "../../../../runtime/formats/xml.ts";
-import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { copyTickets, KEPT_TICKETS } from "../../../../runtime/model/records/kept-tickets.ts";
-import { KEPT_STATE } from "../../../../runtime/model/records/node-records.ts";
-import { changedRecord, shownState } from "../../../../runtime/model/records/ticket-record.ts";
+import { changedRecord } from "../../../../runtime/model/records/ticket-record.ts";
 import { realFiles } from "../../../../runtime/node/store/files.ts";
 import { TicketFile, type TicketFileOptions } from "../../../../runtime/node/store/ticket-file.ts";
 
@@ -67,27 +63,4 @@ test("a failed write is reported, leaves no old grant, and is repeated", async (
   files.open = realFiles.open;
   assert.equal(await file.flush(), undefined);
   assert.deepEqual((await open().load())?.records, [REVOCATION]);
-});
-
-test("the tickets that an earlier release has kept count in their boot and incarnation, and are saved", async (t) => {
-  const { open } = await saved(t);
-  const old = parseXml(
-    '<cib><status><tickets><ticket_state id="oslo" granted="true"/><ticket_state id="bern" granted="true" expires="9"/></tickets></status></cib>',
-  );
-  function inherit(file: TicketFile, incarnation: number) {
-    const attributes = [[KEPT_TICKETS, copyTickets(old, incarnation, "1")]];
-    const value = JSON.stringify({ incarnation: 7, boot: "", services: ["web"], attributes });
-    const set = element("instance_attributes", {}, [element("nvpair", { name: KEPT_STATE, value })]);
-    const nodes = element("nodes", {}, [element("node", { id: "1" }, [set])]);
-    return file.inherit(element("cib", {}, [element("configuration", {}, [nodes])]), 1)?.records;
-  }
-  assert.deepEqual([inherit(open({ boot: "2" }), 7), inherit(open(), 6)], [undefined, undefined]);
-
-  const file = open();
-  const records = inherit(file, 7);
-  const granted = records?.map(shownState).map((state) => `${state?.["id"]} ${state?.["granted"]}`);
-  assert.deepEqual(granted, ["bern false", "oslo true"]);
-
-  await file.flush();
-  assert.deepEqual((await open().load())?.records, records);
 });
