@@ -36,10 +36,7 @@ export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permiss
   /** Schema of `quorum.arbiter.parameters` in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /**
-   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
-   * unsupported option is ignored with a warning. Set it in every new plugin.
-   */
+  /** Has no effect: every plugin is strict. `false` causes a warning. */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process. A process that exceeds it is restarted. Default 128. */
   readonly memoryLimitMiB?: number;

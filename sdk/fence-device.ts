@@ -70,10 +70,7 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   /** Combinations of parameters that the cluster refuses in a change. */
   readonly unsafe?: readonly UnsafeSetting[];
   readonly permissions?: P;
-  /**
-   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
-   * unsupported option is ignored with a warning. Set it in every new plugin.
-   */
+  /** Has no effect: every plugin is strict. `false` causes a warning. */
   readonly strict?: boolean;
   /**
    * Memory limit of the plugin's process, for all instances together. A process that exceeds it is restarted. Default

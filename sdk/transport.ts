@@ -107,10 +107,7 @@ export interface TransportSpec<
   /** Schema of the transport's settings in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /**
-   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
-   * unsupported option is ignored with a warning. Set it in every new plugin.
-   */
+  /** Has no effect: every plugin is strict. `false` causes a warning. */
   readonly strict?: boolean;
   readonly provides: TransportProvides<Views>;
   /**

@@ -40,8 +40,8 @@ function commandProblem(spec: AnyDaemonSpec): string | undefined {
 }
 
 /**
- * Defines a resource agent for a service that is one process, without running anything. It is `strict` by default.
- * Throws if the declarations contradict each other.
+ * Defines a resource agent for a service that is one process, without running anything. Throws if the declarations
+ * contradict each other.
  */
 export function defineDaemon<
   Schema extends TObject,
@@ -68,6 +68,7 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   return brand("resource-agent", {
     // Keeps the declarations, from which the conformance kit derives fake files and a fake server.
     [Symbol.for("systole.daemon")]: spec,
+    // No release has bundled a daemon as lax by default, so an upgrade need not warn of it.
     strict: true,
     strayCheck: (ctx: DaemonContext) => strayCheck(spec, ctx),
     ...withoutDeclarations(spec),

@@ -2,12 +2,12 @@
 // uses them. Each invocation runs within a `Call` (call.ts).
 
 import { AgentError, isAgentError } from "../mod.ts";
-import { Call, type Definition, type StandardContext } from "./call.ts";
+import { Call, type StandardContext } from "./call.ts";
 
 /** Creates `ctx.$`. Bundled only with plugins that use it. */
 type DollarFactory = (context: StandardContext, fail: (error: unknown) => void) => unknown;
 
-interface Binding extends Definition {
+interface Binding {
   /** A transport's call continues after `open` has returned, until its signal fires. */
   readonly outlivesResult: boolean;
   readonly createDollar: DollarFactory | undefined;
@@ -31,10 +31,7 @@ function isContext(value: unknown): value is StandardContext {
 /** Binds the functions of a plugin. Any other value is returned unchanged, for the loader to refuse. */
 export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknown {
   if (!isRecord(plugin) || !isRecord(plugin["spec"])) return plugin;
-  const isStrict = plugin["spec"]["strict"] === true;
-  const { permissions } = plugin["spec"];
-  const asksForLegacyTls = isRecord(permissions) && permissions["legacyTls"] === true;
-  const binding = { outlivesResult: plugin["kind"] === "transport", isStrict, asksForLegacyTls, createDollar };
+  const binding = { outlivesResult: plugin["kind"] === "transport", createDollar };
   return { ...plugin, spec: bindGroup(plugin["spec"], binding, FUNCTION_DEPTH) };
 }
 
@@ -71,7 +68,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
       finish();
     };
 
-    const call: Call = new Call(context, binding, (error) => {
+    const call: Call = new Call(context, (error) => {
       if (settled) context.log.warn(`Uncaught error after the call had returned: ${textOf(error)}`);
       settle(() => reject(explained(error, call)));
     });

@@ -5,7 +5,6 @@
 // - A call is one invocation of a plugin function, such as `monitor`. What it opens ends with it.
 // - The host is the plugin host: the part of the cluster node that performs the requests of `ctx`.
 // - A denial is the host's refusal of a request that the plugin's permissions, or grants, do not allow.
-// - A strict plugin has `strict: true`. An unsupported option throws in it, and only warns in others (options.ts).
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Dns } from "../grants/names.ts";
@@ -33,14 +32,7 @@ export interface StandardContext extends BaseContext<unknown> {
   readonly tcp: TcpClient & TcpServer;
   readonly udp: Udp;
   readonly unix: UnixClient;
-  /** Absent on nodes before feature level 6. */
-  readonly dns?: Dns;
-}
-
-/** What the standard APIs need to know of a plugin's definition. */
-export interface Definition {
-  readonly isStrict: boolean;
-  readonly asksForLegacyTls: boolean;
+  readonly dns: Dns;
 }
 
 const storage = new AsyncLocalStorage<Call | undefined>();
@@ -48,9 +40,6 @@ const storage = new AsyncLocalStorage<Call | undefined>();
 /** One invocation of a plugin function. It owns what the standard APIs open during it, and cleans up when it ends. */
 export class Call {
   readonly context: StandardContext;
-  /** `strict` of the plugin's definition. */
-  readonly isStrict: boolean;
-  readonly asksForLegacyTls: boolean;
   readonly #onFailure: (error: unknown) => void;
   readonly #cleanups = new Set<() => void>();
   readonly #unfinished = new Set<Promise<unknown>>();
@@ -59,23 +48,13 @@ export class Call {
   /** The last connection or request that was denied. Libraries tend to report such an error as something else. */
   denial: string | undefined;
 
-  constructor(context: StandardContext, definition: Definition, onFailure: (error: unknown) => void) {
+  constructor(context: StandardContext, onFailure: (error: unknown) => void) {
     this.context = context;
-    this.isStrict = definition.isStrict;
-    this.asksForLegacyTls = definition.asksForLegacyTls;
     this.#onFailure = onFailure;
   }
 
   get ended(): boolean {
     return this.#ended;
-  }
-
-  /**
-   * Whether the node is older than feature level 6 (release 0.2.0). Such a node lacks `chown`, and refuses the other
-   * options of that level.
-   */
-  get isOnOlderNode(): boolean {
-    return this.context.fs.chown === undefined;
   }
 
   /** Whether it has used a standard API that reaches the host. */

@@ -1,10 +1,6 @@
 // Ensures that no option of a standard API is silently ignored. Each function has a table with every option of its type
 // in @types/node, which the type checker keeps complete.
-//
-// An unsupported option throws in a strict plugin, which is one with `strict: true`. Any other plugin gets a warning
-// and continues, because it may rely on earlier releases, which ignored the option.
 
-import { type Call, findCall } from "./call.ts";
 import { unsupported } from "./errors.ts";
 
 interface Limitation {
@@ -15,8 +11,6 @@ interface Limitation {
    * explicitly.
    */
   readonly accepts: (value: unknown) => boolean;
-  /** Throws in every plugin. */
-  readonly isRefused: boolean;
 }
 
 /** `supported`: it has the effect that it has in Node.js. `harmless`: it has none, and no result depends on that. */
@@ -29,19 +23,10 @@ export type OptionTable<Options> = { readonly [Name in NamesOf<Options>]: Option
 
 type Accepted = readonly unknown[] | ((value: unknown) => boolean);
 
-function limitation(instead: string, accepted: Accepted, isRefused: boolean): Limitation {
-  const accepts = typeof accepted === "function" ? accepted : (value: unknown) => accepted.includes(value);
-  return { instead, accepts, isRefused };
-}
-
-/** An option that has no effect. It throws in a strict plugin, and warns in others. */
-export function ignored(instead: string, accepted: Accepted = []): Limitation {
-  return limitation(instead, accepted, false);
-}
-
-/** An option that throws in every plugin. Only for one that no release has ignored. */
+/** An option that throws, unless its value is one of `accepted`. `instead`: a sentence that names an alternative. */
 export function refused(instead: string, accepted: Accepted = []): Limitation {
-  return limitation(instead, accepted, true);
+  const accepts = typeof accepted === "function" ? accepted : (value: unknown) => accepted.includes(value);
+  return { instead, accepts };
 }
 
 /**
@@ -55,42 +40,6 @@ export function checkOptions(api: string, table: Readonly<Record<string, OptionR
     if (typeof rule === "string") continue;
     const value: unknown = Reflect.get(options, name);
     if (value === undefined || value === null || rule.accepts(value)) continue;
-
-    const what = `The option ${name} of ${api}`;
-    if (rule.isRefused) throw unsupported(what, rule.instead);
-    reportUnsupported(what, rule.instead);
+    throw unsupported(`The option ${name} of ${api}`, rule.instead);
   }
-}
-
-/**
- * For an option without effect, or a result that is not known. Throws in a strict plugin; in others the caller goes on
- * as earlier releases did.
- */
-export function reportUnsupported(what: string, instead: string): void {
-  if (!keepsEarlierBehaviour(`${what} does not work as in Node.js. ${instead}`)) throw unsupported(what, instead);
-}
-
-/**
- * Whether the node is recent enough for `what`. On an older node, it first throws or warns like `reportUnsupported`.
- */
-export function isSupportedByNode(call: Call, what: string): boolean {
-  if (call.isOnOlderNode) reportUnsupported(`${what} on this node`, "Upgrade Systole on it.");
-  return !call.isOnOlderNode;
-}
-
-const warned = new Set<string>();
-
-/**
- * Whether to behave as earlier releases did, instead of as Node.js does: true unless the plugin is strict. It then logs
- * `difference` as a warning, once, so call it only when the difference has an effect.
- */
-export function keepsEarlierBehaviour(difference: string): boolean {
-  const call = findCall();
-  if (call?.isStrict === true) return false;
-
-  if (!warned.has(difference)) {
-    warned.add(difference);
-    (call?.context.log ?? console).warn(`${difference} This plugin continues, because it does not have strict: true.`);
-  }
-  return true;
 }

@@ -1,16 +1,12 @@
 // Ensures that a socket, request or program serves only the plugin call that opened it, its owner. The object emits
 // nothing once its owner has ended, so another call that used it would wait until its deadline. That other call fails
 // at once instead.
-//
-// A strict plugin is one with `strict: true` (options.ts).
 
 import { type Call, findCall } from "./call.ts";
 import { sharedClientError } from "./errors.ts";
-import { keepsEarlierBehaviour } from "./options.ts";
 
 /** The methods that wait for an event if they get a callback. `once`, `pipe` and iteration are built on them. */
 const WAITING = ["on", "addListener", "prependListener", "addEventListener", "end", "close"];
-const SHARED_EVENTS = "A call waits for an object of another call, whose events end with that call.";
 
 /**
  * Fails the running call unless it is the owner, and returns whether it is refused. It does not throw: a library would
@@ -24,14 +20,9 @@ export function refuseForeignUse(owner: Call | undefined): boolean {
   return true;
 }
 
-/**
- * Like `refuseForeignUse`, for a call that only waits for an event. While the owner still runs, a plugin that is not
- * strict only gets a warning.
- */
+/** Like `refuseForeignUse`, for a call that only waits for an event. One that has ended may still add listeners. */
 export function refuseForeignWait(owner: Call | undefined): boolean {
-  const caller = findCall();
-  if (owner === undefined || caller === undefined || caller === owner || caller.ended) return false;
-  return (owner.ended || !keepsEarlierBehaviour(SHARED_EVENTS)) && refuseForeignUse(owner);
+  return findCall()?.ended !== true && refuseForeignUse(owner);
 }
 
 /**

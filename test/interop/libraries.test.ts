@@ -185,7 +185,7 @@ async function runCalls(
   if (library !== "zx") copyPackage(library, root, files);
   const step = `let calls = 0;
 const steps = { async set(ctx) { await write(ctx, ctx.params.key === "true"); return [calls++, await read(ctx)]; } };`;
-  const agent = sandboxed(permissions, `${source}\n${step}`, { strict: true, files });
+  const agent = sandboxed(permissions, `${source}\n${step}`, { files });
   const parameters = Object.fromEntries(service?.parameters.map((pair) => pair.split(/=(.*)/s)) ?? []);
 
   for (const [index, isOn] of [true, false, true, false].entries()) {

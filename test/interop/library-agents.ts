@@ -138,7 +138,7 @@ export function writeLibraryAgent(library: string, { permissions, source }: Libr
     file,
     `import { defineResourceAgent, Type } from "systole/sdk";
 ${source}
-export default defineResourceAgent({ name: "${name}", summary: "A switch", strict: true, permissions: ${JSON.stringify(permissions)},
+export default defineResourceAgent({ name: "${name}", summary: "A switch", permissions: ${JSON.stringify(permissions)},
   parameters: Type.Object({ target: Type.String(), ca: Type.Optional(Type.String()) }),
   async monitor(ctx) { return (await read(ctx)) ? "running" : "stopped"; },
   async start(ctx) { await write(ctx, true); },

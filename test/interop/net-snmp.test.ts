@@ -58,7 +58,7 @@ inNamespaces("net-snmp against snmpd", { skip: requires({ snmpd: "snmpd" }) }, (
     await eventually(() => existsSync(pidFile), "snmpd is ready");
     copyPackage("net-snmp", join(import.meta.dirname, "../.."), files);
     const net = ["127.0.0.1:161/udp", "localhost:161/udp", "0.0.0.0:0/udp"];
-    const agent = sandboxed({ net }, SOURCE, { strict: true, files });
+    const agent = sandboxed({ net }, SOURCE, { files });
 
     for (const key of ["2c", "aes", "des"])
       assert.equal(await agent.result("move", { key, path: `rack ${key}` }), `rack ${key}`);

@@ -201,7 +201,7 @@ export function bindInstance(
     resource,
     params: values,
     permissions,
-    isStrict: plugin.strict,
+    isStrict: plugin.strict !== undefined,
     grants: createGrants(path, resource, permissions, placeholders, onDenied, onUse, plugin.asked),
     secrets,
     log: taggedLog(deps.log, path, resource, clean),

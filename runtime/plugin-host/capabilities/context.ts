@@ -114,7 +114,7 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly resource: string;
   readonly params: Readonly<Record<string, unknown>>;
   readonly permissions: Permissions;
-  /** `strict` of the plugin's definition. */
+  /** False for a lax plugin, which an earlier release has bundled. */
   readonly isStrict?: boolean | undefined;
   readonly grants: InstanceGrants;
   readonly log: Log;

@@ -31,7 +31,10 @@ export interface Manifest extends AgentTraits {
   readonly permissions: Permissions;
   /** The requested permissions, if the operator withheld some. `permissions` are the granted ones. */
   readonly asked?: Permissions;
-  readonly strict?: true;
+  /**
+   * `implied`: its source does not say `strict: true`. Absent for a lax plugin, which an earlier release has bundled.
+   */
+  readonly strict?: "declared" | "implied";
   readonly timeouts: Readonly<Record<string, string>>;
   /** The memory limit of the plugin's process, which all its instances share. */
   readonly memoryLimitMiB: number;
@@ -40,7 +43,7 @@ export interface Manifest extends AgentTraits {
   readonly device?: DeviceTraits;
   readonly traits?: Traits;
   readonly unsafe?: readonly DeclaredSetting[];
-  /** A message for each unknown member of its definition. Absent if there are none. */
+  /** A message for each member of its definition that has no effect. Absent if there are none. */
   readonly warnings?: readonly string[];
 }
 
@@ -57,6 +60,9 @@ const MIN_MEMORY_LIMIT_MIB = 32;
 const MAX_MEMORY_LIMIT_MIB = 4_096;
 
 const MAX_WARNINGS = 20;
+
+const LAX_REQUESTED =
+  '"strict: false" has no effect: an unsupported option throws, as in every plugin. Test the plugin, then remove the member.';
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 
@@ -220,7 +226,7 @@ function readDefinition(kind: PluginKind, spec: unknown, functions: Set<string>)
     name,
     summary: oneLine(summary, 200),
     ...contract,
-    ...(spec["strict"] === true ? { strict: true } : {}),
+    ...(spec["strict"] === true ? { strict: "_declaredStrict" in spec ? "implied" : "declared" } : {}),
     timeouts,
     memoryLimitMiB,
     functions: [...functions].sort(),
@@ -249,6 +255,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   if (!isRunnableApi(api, apis)) throw new PluginError("plugin-api", apiProblem(file, api, apis));
 
   const warnings = (summary.warnings ?? []).slice(0, MAX_WARNINGS).map((warning) => oneLine(warning, 300));
+  if (isRecord(spec) && spec["_declaredStrict"] === false) warnings.push(LAX_REQUESTED);
   try {
     const definition = readDefinition(kind, spec, new Set(summary.functions));
     return { kind, api, ...definition, ...(warnings.length > 0 && { warnings }) };

@@ -9,7 +9,6 @@ import type { ByteReader, Log } from "../../mod.ts";
 import { findCall } from "../call.ts";
 import { unsupported } from "../errors.ts";
 import { SIGNALS } from "../linux-numbers.ts";
-import { reportUnsupported } from "../options.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { isClosedInput, type Job, type JobStatus } from "./launch.ts";
 
@@ -142,7 +141,7 @@ export class Child extends EventEmitter {
     const { stdio } = options;
     const mode = (index: number): unknown => stdioMode(stdio, index);
     if (Array.isArray(stdio) && stdio.slice(STANDARD_STREAMS).includes("pipe"))
-      reportUnsupported("A fourth pipe in stdio", "Use stdin, stdout and stderr.");
+      throw unsupported("A fourth pipe in stdio", "Use stdin, stdout and stderr.");
 
     const isPossible = [stdio].flat().every((setting) => STDIO_MODES.includes(setting));
     this.#job = isPossible
@@ -162,12 +161,12 @@ export class Child extends EventEmitter {
   }
 
   /**
-   * The pid. Unlike in Node.js, a start is asynchronous here. Reading the pid too early is reported as unsupported,
+   * The pid. Unlike in Node.js, a start is asynchronous here. Reading the pid too early throws,
    * because undefined would mean that the start has failed.
    */
   get pid(): number | undefined {
     if (this.#pid === undefined && !this.#exited)
-      reportUnsupported("The pid of a program that is still starting", "Wait for the event spawn, or for output.");
+      throw unsupported("The pid of a program that is still starting", "Wait for the event spawn, or for output.");
     return this.#pid;
   }
 

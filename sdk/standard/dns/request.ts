@@ -2,7 +2,6 @@
 
 import type { Dns } from "../../grants/names.ts";
 import { currentCall } from "../call.ts";
-import { systemError } from "../errors.ts";
 
 /** `syscall`: as Node.js names the request in an error, such as `queryA`. */
 export async function requestDns<Result>(
@@ -10,18 +9,11 @@ export async function requestDns<Result>(
   hostname: string,
   send: (dns: Dns) => Promise<Result>,
 ): Promise<Result> {
-  // Do not change this text: runtime/client/plugins/compatibility.ts uses it to recognize bundles that contain this
-  // module.
   const call = currentCall("A query of node:dns");
-  const details = { syscall, hostname };
-  const { dns } = call.context;
-  if (dns === undefined)
-    throw systemError("ENOTIMP", `This node runs an older release, which cannot query ${hostname}.`, details);
-
   try {
-    return await send(dns);
+    return await send(call.context.dns);
   } catch (error) {
-    throw call.networkError(error, details);
+    throw call.networkError(error, { syscall, hostname });
   }
 }
 

@@ -1,7 +1,7 @@
 // `Stats`, `Dirent` and the constants of `node:fs`.
 
 import type { FileDetails, FileStatus, FileType } from "../../mod.ts";
-import { reportUnsupported } from "../options.ts";
+import { unavailable } from "../errors.ts";
 
 /** The values of Linux. */
 export const constants = {
@@ -107,7 +107,7 @@ function detailFields(details: FileDetails, isBig: boolean): [name: string, valu
  * undefined ones would compare as equal.
  */
 function unknownField(name: string): PropertyDescriptor {
-  return { get: () => reportUnsupported(`The field ${name} of fs.Stats on this node`, "Upgrade Systole on it.") };
+  return { get: unavailable(`The field ${name} of fs.Stats on this node`, "Upgrade Systole on it.") };
 }
 
 export class Stats extends Typed {

@@ -1,16 +1,13 @@
 // Runs an operation of `node:fs` on `ctx.fs`. A denial is EACCES and does not fail the call: libraries probe for files
 // that they can do without.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host, denial and strict.
 
 import { Buffer } from "node:buffer";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { AgentError, type FileReader, type FileWriter } from "../../mod.ts";
 import { currentCall } from "../call.ts";
-import { systemError, toSystemError } from "../errors.ts";
+import { systemError, toSystemError, unsupported } from "../errors.ts";
 import { homedir } from "../node/os.ts";
-import { reportUnsupported } from "../options.ts";
 
 export type PathLike = string | URL | Uint8Array;
 export type Files = FileReader & FileWriter;
@@ -34,18 +31,18 @@ const DIRECTORY_CALLS = ["scandir", "mkdir", "rmdir"];
 /** The calls that do not work on directories here, so a final slash is unsupported. */
 const FILE_CALLS = ["open", "unlink", "rename"];
 
-const refuseSlash = (): void => reportUnsupported("A final slash after a file or link", "Remove the slash.");
+const finalSlashError = (): Error => unsupported("A final slash after a file or link", "Remove the slash.");
 
 async function requireDirectory(files: Files, syscall: string, spelling: string): Promise<void> {
   const status = await files.stat(toPath(spelling), { followLinks: syscall !== "rm" && syscall !== "lstat" });
   if (status === undefined || status.type === "directory") return;
-  if (status.type === "symlink") return refuseSlash();
+  if (status.type === "symlink") throw finalSlashError();
   throw new AgentError("generic", `${spelling} is not a directory.`, { systemCode: "ENOTDIR" });
 }
 
 /**
  * Checks the spelling of a path, and then runs the operation. Paths are normalized as text for the permission check,
- * but the kernel may read `link/..` or `file/` differently, so such spellings are reported or verified.
+ * but the kernel may read `link/..` or `file/` differently, so such spellings are refused or verified.
  *
  * Where possible, the operation starts synchronously: the conformance kit reads the stack to tell a library's request
  * from the plugin's.
@@ -58,12 +55,11 @@ export function afterSpellingCheck<Result>(
 ): Promise<Result> {
   const spelling = spellingOf(given);
   if (DOTS_AFTER_NAME.test(spelling))
-    reportUnsupported("A path with .. or a final . after a name", "Normalize it with path.resolve.");
+    throw unsupported("A path with .. or a final . after a name", "Normalize it with path.resolve.");
   if (!/[^/]\/+$/.test(spelling) || DIRECTORY_CALLS.includes(syscall)) return operation();
 
-  if (FILE_CALLS.includes(syscall)) refuseSlash();
-  else if (currentCall("node:fs").isStrict) return requireDirectory(files, syscall, spelling).then(operation);
-  return operation();
+  if (FILE_CALLS.includes(syscall)) throw finalSlashError();
+  return requireDirectory(files, syscall, spelling).then(operation);
 }
 
 export function codeOf(error: unknown): unknown {

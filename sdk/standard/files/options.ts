@@ -1,15 +1,11 @@
 // The option tables of `node:fs`.
-//
-// A `supported` option works as in Node.js, and a `harmless` one has no effect that matters. An `ignored` one throws in
-// a strict plugin and warns in others, and a `refused` one always throws (../options.ts). The arguments of those two
-// are the advice, and the values that are accepted anyway.
 
 import type * as fs from "node:fs";
 import type * as promises from "node:fs/promises";
-import { ignored, type OptionTable, refused } from "../options.ts";
+import { type OptionTable, refused } from "../options.ts";
 
-const READ_FLAGS = ignored("Create or empty the file with writeFile.", ["r", "rs", "r+", "rs+", 0]);
-const BY_PATH = ignored("Name the file by its path.");
+const READ_FLAGS = refused("Create or empty the file with writeFile.", ["r", "rs", "r+", "rs+", 0]);
+const BY_PATH = refused("Name the file by its path.");
 
 export const READ_FILE: OptionTable<Parameters<typeof promises.readFile>[1]> = {
   encoding: "supported",
@@ -41,7 +37,7 @@ const STREAM = {
   emitClose: "supported",
   start: "supported",
   fd: BY_PATH,
-  fs: ignored("Extend a class of node:stream."),
+  fs: refused("Extend a class of node:stream."),
 } as const;
 
 export const READ_STREAM: OptionTable<Parameters<typeof fs.createReadStream>[1]> = {

@@ -1,12 +1,10 @@
 // `unlink`, `rmdir` and `rm` of `node:fs`.
-//
-// A strict plugin is one with `strict: true` (../options.ts).
 
 import type { RmOptions } from "node:fs";
 import { join } from "node:path";
 import { systemError } from "../errors.ts";
 import { delay } from "../node/timers.ts";
-import { checkOptions, keepsEarlierBehaviour } from "../options.ts";
+import { checkOptions } from "../options.ts";
 import { change, codeOf, type Files, type PathLike, toPath } from "./operation.ts";
 import { REMOVE } from "./options.ts";
 
@@ -22,22 +20,13 @@ function removeExisting(files: Files, path: string, type: "file" | "directory"):
   return type === "file" ? files.remove(path) : files.removeDirectory(path);
 }
 
-/**
- * Rethrows the error, except ENOENT in a plugin that is not strict. Earlier releases ignored a missing file, and the
- * `stop` of such a plugin may rely on that.
- */
-function rethrow(error: unknown): void {
-  const difference = "Removing a file that is missing throws ENOENT in Node.js. Use rm with the option force.";
-  if (codeOf(error) !== "ENOENT" || !keepsEarlierBehaviour(difference)) throw error;
-}
-
 export function unlink(path: PathLike): Promise<void> {
-  return change("unlink", path, (files, absolute) => removeExisting(files, absolute, "file")).catch(rethrow);
+  return change("unlink", path, (files, absolute) => removeExisting(files, absolute, "file"));
 }
 
 export function rmdir(path: PathLike, options?: RmOptions): Promise<void> {
   if (options?.recursive === true) return rm(path, { ...options, force: false });
-  return change("rmdir", path, (files, absolute) => removeExisting(files, absolute, "directory")).catch(rethrow);
+  return change("rmdir", path, (files, absolute) => removeExisting(files, absolute, "directory"));
 }
 
 export async function rm(path: PathLike, options: RmOptions = {}): Promise<void> {
@@ -53,7 +42,7 @@ export async function rm(path: PathLike, options: RmOptions = {}): Promise<void>
       const code = codeOf(error);
       if (code === "ENOENT" && force) return;
       if (code === "EISDIR") throw isDirectoryError(toPath(path));
-      if (!recursive || attempt > maxRetries || !TRANSIENT.includes(code)) return rethrow(error);
+      if (!recursive || attempt > maxRetries || !TRANSIENT.includes(code)) throw error;
     }
     await delay(attempt * retryDelay, undefined);
   }

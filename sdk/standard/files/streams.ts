@@ -1,11 +1,9 @@
 // The streams of `node:fs`. They hold no file open: each read or write is one request.
-//
-// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { Buffer } from "node:buffer";
 import { errorMonitor } from "node:events";
 import { addAbortSignal, finished, Readable, Writable } from "node:stream";
-import { type Call, currentCall, findCall } from "../call.ts";
+import { currentCall, findCall } from "../call.ts";
 import { type Options, type PathLike, readFile, toOptions, writeInSeries } from "../node/fs-promises.ts";
 import { setImmediate } from "../node/timers.ts";
 import { checkOptions } from "../options.ts";
@@ -101,20 +99,19 @@ class FileWriteStream extends Writable {
    * Groups the appends of this stream, so that a write fails if the file has been renamed. Node.js would keep writing
    * to the renamed file, which is impossible without an open descriptor.
    */
-  readonly #series: { readonly series?: string };
+  readonly #series = { series: crypto.randomUUID() };
   readonly #closed = new Promise<void>((resolve) => this.once("close", resolve));
   /** Resolves at the first error, also if the stream emits no `close`. */
   readonly #failed = new Promise<void>((resolve) => this.once(errorMonitor, () => resolve()));
   /** The latest request. After a failure it stays rejected. */
   #latest: Promise<void>;
 
-  constructor(call: Call, path: PathLike, options: StreamOptions) {
+  constructor(path: PathLike, options: StreamOptions) {
     const { encoding, flags, mode, flush } = options;
     super({ ...baseOptions(options), defaultEncoding: encoding ?? "utf8" });
     this.path = path;
     this.#mode = mode;
     this.#isFlushed = flush === true;
-    this.#series = call.isStrict && !call.isOnOlderNode ? { series: crypto.randomUUID() } : {};
     this.#latest = this.#write("", { flag: flags, mode });
     this.#report((error) => {
       if (error) return void this.destroy(error);
@@ -193,5 +190,7 @@ function guarded(callback: () => void): void {
 
 export function createWriteStream(path: PathLike, options?: StreamOptions | BufferEncoding): Writable {
   checkOptions("fs.createWriteStream", WRITE_STREAM, options);
-  return new FileWriteStream(currentCall("createWriteStream of node:fs"), path, toOptions(options));
+  // Throws outside of a call.
+  currentCall("createWriteStream of node:fs");
+  return new FileWriteStream(path, toOptions(options));
 }

@@ -1,12 +1,9 @@
 // The option tables of `node:http` and `fetch`.
-//
-// A `supported` option works as in Node.js, and a `harmless` one has no effect that matters. An `ignored` one throws in
-// a strict plugin and warns in others, and a `refused` one always throws (../options.ts). The arguments of those two
-// are the advice, and the values that are accepted anyway.
 
 import type { AgentOptions, RequestOptions } from "node:http";
+import { unsupported } from "../errors.ts";
 import { CONNECT } from "../net/options.ts";
-import { ignored, type OptionTable, refused, reportUnsupported } from "../options.ts";
+import { type OptionTable, refused } from "../options.ts";
 
 /** The host's limit. */
 const MAX_HEADER_BYTES = 64 * 1024;
@@ -33,12 +30,12 @@ export const REQUEST: OptionTable<RequestOptions> = {
   uniqueHeaders: "supported",
   // Supported only for a protocol upgrade. request.ts checks that, because it shows only when the request is sent.
   createConnection: "supported",
-  insecureHTTPParser: ignored("Connect to such a server with node:net.", [false]),
-  maxHeaderSize: ignored(`The limit is ${MAX_HEADER_BYTES} bytes.`, (bytes) => Number(bytes) <= MAX_HEADER_BYTES),
-  setHost: ignored("Every request has a Host header.", [true]),
+  insecureHTTPParser: refused("Connect to such a server with node:net.", [false]),
+  maxHeaderSize: refused(`The limit is ${MAX_HEADER_BYTES} bytes.`, (bytes) => Number(bytes) <= MAX_HEADER_BYTES),
+  setHost: refused("Every request has a Host header.", [true]),
 };
 
-const PER_REQUEST = ignored("Give it in the request.");
+const PER_REQUEST = refused("Give it in the request.");
 
 export const AGENT: OptionTable<AgentOptions> = {
   ...ROUTE,
@@ -66,8 +63,8 @@ export const FETCH: OptionTable<RequestInit> = {
   duplex: "supported",
   redirect: "supported",
   signal: "supported",
-  integrity: ignored("Compare a hash of the body with node:crypto.", [""]),
-  referrer: ignored("Set the header Referer.", ["", "about:client"]),
+  integrity: refused("Compare a hash of the body with node:crypto.", [""]),
+  referrer: refused("Set the header Referer.", ["", "about:client"]),
   dispatcher: refused('Use the option tls, or import { fetch } from "undici".'),
   // They concern browsers.
   credentials: "harmless",
@@ -80,5 +77,5 @@ export const FETCH: OptionTable<RequestInit> = {
 /** The node speaks only HTTP/1.1, and offers only that. */
 export function checkHttpProtocols(protocols: readonly string[] | undefined): void {
   if (protocols?.some((name) => name !== "http/1.1"))
-    reportUnsupported("ALPN with another protocol than http/1.1 in an HTTP request", "Use node:tls.");
+    throw unsupported("ALPN with another protocol than http/1.1 in an HTTP request", "Use node:tls.");
 }

@@ -7,7 +7,7 @@ import type { TlsOptions } from "../../mod.ts";
 import { systemError, unsupported } from "../errors.ts";
 import type { RouteOptions } from "../net/options.ts";
 import { hostTlsOptions, type NodeTlsOptions } from "../net/tls-options.ts";
-import { checkOptions, reportUnsupported } from "../options.ts";
+import { checkOptions } from "../options.ts";
 import type { AgentLimits } from "./agent.ts";
 import { AGENT, checkHttpProtocols, REQUEST } from "./option-tables.ts";
 
@@ -87,10 +87,8 @@ function agentOf({ agent, _defaultAgent }: NodeRequestOptions): NodeAgent {
 
   // Refuse an agent that connects by itself, such as a proxy agent. The host makes the connection, and would silently
   // bypass the proxy.
-  const what = "An HTTP agent that makes its own connections";
-  const instead = "Use undici, with a permission for its peer.";
-  if ("proxy" in chosen || "connect" in chosen) throw unsupported(what, instead);
-  if ("createConnection" in chosen) reportUnsupported(what, instead);
+  if ("proxy" in chosen || "connect" in chosen || "createConnection" in chosen)
+    throw unsupported("An HTTP agent that makes its own connections", "Use undici, with a permission for its peer.");
   checkOptions("http.Agent", AGENT, chosen.options);
   return chosen;
 }
@@ -140,6 +138,6 @@ export function urlOf({ protocol, hostname, port }: RequestTarget, path: string)
     throw unsupported(`The request path ${JSON.stringify(path)}`, "Begin it with a slash, and escape it.");
   // The host normalizes a path before it checks and sends it, so such a path would not arrive as it was written.
   if (/^[^?]*(\/(\.|%2e){1,2}([/?]|$)|\\)|#/i.test(path))
-    reportUnsupported("A request path with a dot segment, a backslash or #", "Normalize it, or use node:net.");
+    throw unsupported("A request path with a dot segment, a backslash or #", "Normalize it, or use node:net.");
   return `${protocol}//${hostname.includes(":") ? `[${hostname}]` : hostname}:${port}${path}`;
 }

@@ -13,7 +13,6 @@ import { Socket } from "../net/socket.ts";
 import { sessionMembers } from "../net/tls-session.ts";
 import { nextTick } from "../node/process.ts";
 import { setImmediate } from "../node/timers.ts";
-import { reportUnsupported } from "../options.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { takeTurn } from "./agent.ts";
 import { endToEndHeaders, validateHeaderName, validateHeaderValue } from "./headers.ts";
@@ -209,7 +208,7 @@ export class ClientRequest extends Writable {
 
     const { hostname, tls, socketPath, route, connect } = this.#target;
     if (connect !== undefined)
-      reportUnsupported("The option createConnection of http.request", "Use the option socketPath, or undici.");
+      throw unsupported("The option createConnection of http.request", "Use the option socketPath, or undici.");
     await this.#awaitTurn(url);
     return await this.#call.context.http.request(url, {
       method: this.method,
@@ -217,7 +216,7 @@ export class ClientRequest extends Writable {
       signal: this.#controller.signal,
       ...(body && { body }),
       ...(tls && { tls }),
-      ...(socketPath ? { socketPath } : routeOf(this.#call, hostname, route)),
+      ...(socketPath ? { socketPath } : routeOf(hostname, route)),
     });
   }
 

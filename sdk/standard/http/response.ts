@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import type { HttpResponse } from "../../mod.ts";
 import type { Call } from "../call.ts";
-import { reportUnsupported } from "../options.ts";
+import { unsupported } from "../errors.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { distinctHeaders, headerObject } from "./headers.ts";
 
@@ -70,11 +70,10 @@ export class IncomingMessage extends Readable {
   }
 
   /**
-   * Returns no trailers, because the host drops them. If the server has announced some, reading them is reported as
-   * unsupported.
+   * Returns no trailers, because the host drops them. If the server has announced some, reading them throws.
    */
   #withoutTrailers<Empty>(empty: Empty): Empty {
-    if (this.complete && "trailer" in this.headersDistinct) reportUnsupported("Reading HTTP trailers", "Use undici.");
+    if (this.complete && "trailer" in this.headersDistinct) throw unsupported("Reading HTTP trailers", "Use undici.");
     return empty;
   }
 

@@ -1,13 +1,8 @@
 // The options of `node:net`. Those of a connection hold for `node:tls` and `node:http` too.
-//
-// A `supported` option works as in Node.js, and a `harmless` one has no effect that matters. An `ignored` one throws in
-// a strict plugin and warns in others, and a `refused` one always throws (../options.ts). The arguments of those two
-// are the advice, and the values that are accepted anyway.
 
 import type { ListenOptions, NetConnectOpts, ServerOpts, SocketConstructorOpts } from "node:net";
 import type { TcpRoute } from "../../mod.ts";
-import type { Call } from "../call.ts";
-import { ignored, isSupportedByNode, type OptionTable, refused } from "../options.ts";
+import { type OptionTable, refused } from "../options.ts";
 import { isIP } from "./addresses.ts";
 
 /** The host always disables Nagle's algorithm, and a connection is too short-lived for keepalive. */
@@ -19,7 +14,7 @@ const DEFAULT_HINTS = 32;
 export const SOCKET: OptionTable<SocketConstructorOpts> = {
   allowHalfOpen: "supported",
   signal: "supported",
-  fd: ignored("Connect to an address or a path."),
+  fd: refused("Connect to an address or a path."),
   // They apply only with `fd`.
   readable: "harmless",
   writable: "harmless",
@@ -35,10 +30,10 @@ export const CONNECT: OptionTable<NetConnectOpts> = {
   localAddress: "supported",
   family: "supported",
   // A plugin may not choose its source port, because servers trust a low one as proof of root.
-  localPort: ignored("The system chooses the source port.", [0]),
-  lookup: ignored("The node resolves the name. To choose the address, connect to it."),
-  hints: ignored("Use the option family.", [0, DEFAULT_HINTS]),
-  onread: ignored("Listen to the event data."),
+  localPort: refused("The system chooses the source port.", [0]),
+  lookup: refused("The node resolves the name. To choose the address, connect to it."),
+  hints: refused("Use the option family.", [0, DEFAULT_HINTS]),
+  onread: refused("Listen to the event data."),
   // The host tries the addresses of a name in turn.
   autoSelectFamily: "harmless",
   autoSelectFamilyAttemptTimeout: "harmless",
@@ -73,11 +68,11 @@ export interface RouteOptions {
 const FAMILIES: Readonly<Record<string, 4 | 6>> = { 4: 4, 6: 6, IPv4: 4, IPv6: 6 };
 
 /** The options that choose the addresses of a connection to `host`, for `ctx`. */
-export function routeOf(call: Call, host: string, options: RouteOptions): TcpRoute {
+export function routeOf(host: string, options: RouteOptions): TcpRoute {
   const { localAddress } = options;
   const family = isIP(host) === 0 ? FAMILIES[`${options.family}`] : undefined;
   return {
-    ...(localAddress && isSupportedByNode(call, "The option localAddress") ? { localAddress } : {}),
-    ...(family && isSupportedByNode(call, "The option family") ? { family } : {}),
+    ...(localAddress ? { localAddress } : {}),
+    ...(family ? { family } : {}),
   };
 }

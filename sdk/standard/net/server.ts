@@ -6,8 +6,9 @@ import { EventEmitter } from "node:events";
 import type { ServerOpts } from "node:net";
 import type { Connection, Listener } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
+import { unsupported } from "../errors.ts";
 import { nextTick } from "../node/process.ts";
-import { checkOptions, reportUnsupported } from "../options.ts";
+import { checkOptions } from "../options.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { familyOf } from "./addresses.ts";
 import { LISTEN, SERVER } from "./options.ts";
@@ -44,7 +45,7 @@ export class Server extends EventEmitter {
       connectArguments(args);
     checkOptions("server.listen", LISTEN, options);
     if (options.host === "::" && options.ipv6Only !== true)
-      reportUnsupported("Listening on :: for IPv4 too", "Set ipv6Only, and listen on 0.0.0.0 with a second server.");
+      throw unsupported("Listening on :: for IPv4 too", "Set ipv6Only, and listen on 0.0.0.0 with a second server.");
 
     this.#call = call;
     // The connections of a call end without a `close` event. Forget them, or they would delay the server's `close` in a

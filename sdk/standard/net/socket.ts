@@ -10,7 +10,7 @@ import { type Call, currentCall } from "../call.ts";
 import { abortError, systemError, unsupported } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
 import { setImmediate } from "../node/timers.ts";
-import { checkOptions, reportUnsupported } from "../options.ts";
+import { checkOptions } from "../options.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { familyOf, isIP } from "./addresses.ts";
 import { CONNECT, type RouteOptions, routeOf, SOCKET } from "./options.ts";
@@ -51,9 +51,9 @@ export function connectArguments(args: readonly unknown[]): { options: SocketOpt
 }
 
 /** The peer of a TCP connection, for `ctx`. */
-export function peerOf(call: Call, options: SocketOptions): TcpPeer {
+export function peerOf(options: SocketOptions): TcpPeer {
   const host = options.host || "localhost";
-  return { host, port: Number(options.port), ...routeOf(call, host, options) };
+  return { host, port: Number(options.port), ...routeOf(host, options) };
 }
 
 export class Socket extends Duplex {
@@ -92,7 +92,7 @@ export class Socket extends Duplex {
     const call = currentCall("net.connect");
     const { path, host, port } = options;
     const { tcp, unix } = call.context;
-    const opening = path ? unix.connect(path) : tcp.connect(peerOf(call, options));
+    const opening = path ? unix.connect(path) : tcp.connect(peerOf(options));
     this.#isResolving = !path && isIP(host ?? "") === 0;
     return this.open(call, opening, path ? { address: path } : { address: host, port: Number(port) });
   }
@@ -250,9 +250,8 @@ export class Socket extends Duplex {
     this.end(() => this.destroy());
   }
 
-  resetAndDestroy(): this {
-    reportUnsupported("resetAndDestroy of a socket", "Use destroy, which closes the connection in the usual way.");
-    return this.destroy();
+  resetAndDestroy(): never {
+    throw unsupported("resetAndDestroy of a socket", "Use destroy, which closes the connection in the usual way.");
   }
 
   /** No effect, like the options of these names. */
@@ -287,7 +286,7 @@ export class Socket extends Duplex {
   }
 
   get autoSelectFamilyAttemptedAddresses(): undefined {
-    if (this.#isResolving) reportUnsupported("autoSelectFamilyAttemptedAddresses of a socket", "Read remoteAddress.");
+    if (this.#isResolving) throw unsupported("autoSelectFamilyAttemptedAddresses of a socket", "Read remoteAddress.");
     return undefined;
   }
 

@@ -1,20 +1,9 @@
 // Converts the options of `node:tls` to the `TlsOptions` of `ctx`.
-//
-// A strict plugin is one with `strict: true` (../options.ts).
 
 import type { CommonConnectionOptions, ConnectionOptions, SecureContextOptions } from "node:tls";
 import type { TlsOptions, TlsVersion } from "../../mod.ts";
-import { findCall } from "../call.ts";
-import { systemError } from "../errors.ts";
-import {
-  checkOptions,
-  ignored,
-  isSupportedByNode,
-  keepsEarlierBehaviour,
-  type OptionTable,
-  refused,
-  reportUnsupported,
-} from "../options.ts";
+import { systemError, unsupported } from "../errors.ts";
+import { checkOptions, type OptionTable, refused } from "../options.ts";
 import { legacyOptions } from "./legacy-tls.ts";
 
 type Pem = string | Uint8Array | { readonly pem: string | Uint8Array; readonly passphrase?: string };
@@ -46,22 +35,22 @@ const isSingle = (value: unknown): boolean => !Array.isArray(value) || value.len
 /** The options of a secure context. The `harmless` ones are for servers: a client in Node.js ignores them too. */
 const CONTEXT_OPTIONS: OptionTable<SecureContextOptions> = {
   ALPNCallback: "harmless",
-  allowPartialTrustChain: ignored("Give the root certificate in ca.", [false]),
+  allowPartialTrustChain: refused("Give the root certificate in ca.", [false]),
   ca: "supported",
   cert: "supported",
   ciphers: "supported",
-  clientCertEngine: ignored(USE_PEM),
+  clientCertEngine: refused(USE_PEM),
   crl: refused("Trust only the server's own certificate, with ca.", isUnset),
   dhparam: "harmless",
   ecdhCurve: "supported",
   honorCipherOrder: "harmless",
-  key: ignored("Give one key, and its certificate.", isSingle),
+  key: refused("Give one key, and its certificate.", isSingle),
   maxVersion: "supported",
   minVersion: "supported",
   passphrase: "supported",
   pfx: refused(USE_PEM, isUnset),
-  privateKeyEngine: ignored(USE_PEM),
-  privateKeyIdentifier: ignored(USE_PEM),
+  privateKeyEngine: refused(USE_PEM),
+  privateKeyIdentifier: refused(USE_PEM),
   secureOptions: "supported",
   secureProtocol: "supported",
   sessionIdContext: "harmless",
@@ -75,15 +64,15 @@ type HandshakeOptions = CommonConnectionOptions &
 
 const HANDSHAKE_OPTIONS: OptionTable<HandshakeOptions> = {
   ALPNProtocols: "supported",
-  enableTrace: ignored("Trace the call with systole agent run.", [false]),
+  enableTrace: refused("Trace the call with systole agent run.", [false]),
   minDHSize: "supported",
-  pskCallback: ignored("Authenticate with a certificate."),
+  pskCallback: refused("Authenticate with a certificate."),
   rejectUnauthorized: "supported",
   requestCert: "harmless",
-  requestOCSP: ignored("Trust only the server's own certificate, with ca.", [false]),
+  requestOCSP: refused("Trust only the server's own certificate, with ca.", [false]),
   secureContext: "supported",
   servername: "supported",
-  session: ignored("Each connection has a new session."),
+  session: refused("Each connection has a new session."),
   SNICallback: "harmless",
 };
 
@@ -95,9 +84,6 @@ const UNSAFE_RENEGOTIATION = 0x4 | 0x4_0000;
 const ALWAYS_SET = 0x2_0000 | 0x200_0000;
 /** SSL_OP_NO_TLSv1 and SSL_OP_NO_TLSv1_1, which hold by default. */
 const NO_OLD_VERSIONS = 0x400_0000 | 0x1000_0000;
-
-/** The members of `TlsOptions` that an older node, of feature level 5, knows. It refuses others. */
-const LEVEL_5_OPTIONS = ["ca", "cert", "key", "passphrase", "serverName", "verify", "alpn"];
 
 const decode = (bytes: string | Uint8Array): string =>
   typeof bytes === "string" ? bytes : new TextDecoder().decode(bytes);
@@ -127,7 +113,7 @@ function versionOf(written: string): TlsVersion {
 function versions({ minVersion, maxVersion, secureProtocol }: NodeTlsOptions): TlsOptions {
   const [, method] = /^(TLSv1(?:_[12])?)_(?:client_)?method$/.exec(secureProtocol ?? "") ?? [];
   if (secureProtocol && method === undefined)
-    reportUnsupported(`The TLS option secureProtocol: "${secureProtocol}"`, "Use minVersion and maxVersion.");
+    throw unsupported(`The TLS option secureProtocol: "${secureProtocol}"`, "Use minVersion and maxVersion.");
   if (method !== undefined && (minVersion || maxVersion))
     throw systemError("ERR_TLS_PROTOCOL_VERSION_CONFLICT", "Give either secureProtocol, or minVersion and maxVersion.");
 
@@ -144,7 +130,7 @@ function algorithms(options: NodeTlsOptions): TlsOptions {
   // The bits that can be honoured. Those that forbid old versions can be, unless `range` asks for such a version.
   const known = UNSAFE_RENEGOTIATION | ALWAYS_SET | (legacyOptions(range).length === 0 ? NO_OLD_VERSIONS : 0);
   if ((bits & ~known) !== 0)
-    reportUnsupported("This value of the TLS option secureOptions", "Use minVersion, maxVersion and ciphers.");
+    throw unsupported("This value of the TLS option secureOptions", "Use minVersion, maxVersion and ciphers.");
 
   return {
     ...range,
@@ -165,41 +151,18 @@ function protocolNames(protocols: NonNullable<NodeTlsOptions["ALPNProtocols"]>):
   return names;
 }
 
-function without(tls: TlsOptions, names: readonly string[]): TlsOptions {
-  return Object.fromEntries(Object.entries(tls).filter(([name]) => !names.includes(name)));
-}
-
-/**
- * Drops the options that cannot be used: those that an older node does not know, and legacy ones without the permission
- * `legacyTls`. Earlier releases ignored them, so a plugin that is not strict only gets a warning.
- */
-function usableOptions(tls: TlsOptions): TlsOptions {
-  const call = findCall();
-  if (call?.isOnOlderNode === true) {
-    const newer = Object.keys(tls).filter((name) => !LEVEL_5_OPTIONS.includes(name));
-    return without(
-      tls,
-      newer.filter((name) => !isSupportedByNode(call, `The TLS option ${name}`)),
-    );
-  }
-
-  const legacy = call?.asksForLegacyTls === true ? [] : legacyOptions(tls);
-  const difference = `This value of the TLS option ${legacy.join(", ")} is ignored without the permission legacyTls.`;
-  return legacy.length > 0 && keepsEarlierBehaviour(difference) ? without(tls, legacy) : tls;
-}
-
 export function hostTlsOptions(given: NodeTlsOptions): TlsOptions {
   const context = given.secureContext?.context ?? given;
   checkOptions("a TLS connection", CONTEXT_OPTIONS, context);
   checkOptions("a TLS connection", HANDSHAKE_OPTIONS, given);
 
   const { servername, rejectUnauthorized, ALPNProtocols: protocols, minDHSize } = given;
-  return usableOptions({
+  return {
     ...credentials(context),
     ...algorithms(context),
     ...(minDHSize ? { minDHSize } : {}),
     ...(servername ? { serverName: servername } : {}),
     ...(rejectUnauthorized === false ? { verify: false } : {}),
     ...(protocols ? { alpn: protocolNames(protocols) } : {}),
-  });
+  };
 }

@@ -1,21 +1,14 @@
 // `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are parsed as for zx's `$`, and a denial fails
 // the call.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, denial and strict.
 
 import { Buffer } from "node:buffer";
 import { isAgentError } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { Child, NOT_FOUND_EXIT_CODE, type ShellFailure } from "../commands/child.ts";
 import { launch, type Plan, planCommand } from "../commands/launch.ts";
-import {
-  CHILD_PROCESS,
-  type ChildProcessOptions as Options,
-  programOptions,
-  startsLikeNode,
-} from "../commands/options.ts";
+import { CHILD_PROCESS, type ChildProcessOptions as Options, programOptions } from "../commands/options.ts";
 import { systemError, toSystemError, unavailable } from "../errors.ts";
-import { checkOptions, keepsEarlierBehaviour } from "../options.ts";
+import { checkOptions } from "../options.ts";
 
 type Output = string | Buffer;
 type Callback = (error: Error | null, stdout: Output, stderr: Output) => void;
@@ -34,15 +27,12 @@ function splitArguments(rest: Rest) {
 
 /**
  * The exit code and message with which a shell would report a missing or non-executable program. Undefined for other
- * errors, and in a plugin that is not strict.
+ * errors.
  */
 function asShellFailure(error: unknown): ShellFailure | undefined {
   if (!isAgentError(error) || error.denied === true) return undefined;
   const isNotExecutable = error.code === "privileges" && error.systemCode === "EACCES";
   if (error.code !== "not-installed" && !isNotExecutable) return undefined;
-
-  const difference = "With a shell, Node.js reports a program that cannot be started by the exit code 126 or 127.";
-  if (keepsEarlierBehaviour(difference)) return undefined;
   return { code: isNotExecutable ? NOT_EXECUTABLE_EXIT_CODE : NOT_FOUND_EXIT_CODE, stderr: `${error.message}\n` };
 }
 
@@ -57,9 +47,9 @@ function startError(call: Call, error: unknown, program: string, args: readonly 
  * Plans a command line. `echo` with an option or a backslash needs a real shell, whose builtin treats those differently
  * from the program.
  */
-function planShellCommand(call: Call, command: string): Plan {
+function planShellCommand(command: string): Plan {
   const plan = planCommand([command]);
-  if (!startsLikeNode(call) || "script" in plan) return plan;
+  if ("script" in plan) return plan;
 
   const dependsOnShell = plan.pipeline.some(
     ([program, ...args]) => program === "echo" && args.some((word) => /\\|^-(?:[neE]*[eE]|nn|-[hv])/.test(word)),
@@ -73,8 +63,8 @@ export function spawn(program: string, ...rest: Rest): Child {
   checkOptions("node:child_process", CHILD_PROCESS, options);
   const { shell, stdio, signal, killSignal, timeout = 0 } = options;
   const command = [program, ...args].join(" ");
-  const plan: Plan = shell ? planShellCommand(call, command) : { pipeline: [[program, ...args]] };
-  const how = programOptions(call, options);
+  const plan: Plan = shell ? planShellCommand(command) : { pipeline: [[program, ...args]] };
+  const how = programOptions(options);
 
   const child = new Child(() => launch(call.context, plan, how), {
     stdio,
@@ -100,9 +90,8 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
 
   // Stop reading after a timeout or an error. The kill misses a process that the program has left running, and its open
   // pipes would delay `close`.
-  const awaitsPipes = startsLikeNode(currentCall("node:child_process"));
   const abandonOutput = (): void => {
-    for (const stream of awaitsPipes ? [child.stdout, child.stderr] : []) stream?.destroy();
+    for (const stream of [child.stdout, child.stderr]) stream?.destroy();
   };
   const timer = options.timeout ? setTimeout(abandonOutput, options.timeout) : undefined;
 

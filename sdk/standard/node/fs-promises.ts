@@ -1,11 +1,8 @@
 // `node:fs/promises` over `ctx.fs`.
-//
-// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { Buffer } from "node:buffer";
 import { dirname, join, relative } from "node:path";
 import type { WriteOptions } from "../../mod.ts";
-import { currentCall } from "../call.ts";
 import { abortError, systemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
 import {
@@ -19,7 +16,7 @@ import {
 } from "../files/operation.ts";
 import { READ_FILE, WRITE_FILE } from "../files/options.ts";
 import { rm, rmdir, unlink } from "../files/removal.ts";
-import { checkOptions, isSupportedByNode, reportUnsupported } from "../options.ts";
+import { checkOptions } from "../options.ts";
 
 export type { PathLike };
 
@@ -102,8 +99,7 @@ export async function writeInSeries(
   const bytes = await toBytes(data, encoding ?? "utf8");
   throwIfAborted(signal);
 
-  const isFlushed =
-    (flush === true || flag.includes("s")) && isSupportedByNode(currentCall("node:fs"), "Flushing a file");
+  const isFlushed = flush === true || flag.includes("s");
   const how = { append: flag.startsWith("a"), exclusive: flag.includes("x"), preserve: true, ...creationMode(mode) };
   await change("open", path, (files, absolute) =>
     files.writeBytes(absolute, bytes, { ...how, ...series, ...(isFlushed ? { flush: true } : {}) }),
@@ -209,14 +205,13 @@ export function chmod(path: PathLike, mode: Mode): Promise<void> {
 
 export async function copyFile(from: PathLike, to: PathLike, flags = 0): Promise<void> {
   if ((flags & constants.COPYFILE_FICLONE_FORCE) !== 0)
-    reportUnsupported("COPYFILE_FICLONE_FORCE", "Run cp --reflink.");
+    throw unsupported("COPYFILE_FICLONE_FORCE", "Run cp --reflink.");
   const mode = Number((await stat(from)).mode) & 0o777;
   const flag = (flags & constants.COPYFILE_EXCL) === 0 ? "w" : "wx";
 
   await writeFile(to, await readFile(from), { mode, flag });
-  // Node.js also sets the mode of an existing file. Only a strict plugin gets that, because earlier releases kept the
-  // mode.
-  if (currentCall("node:fs").isStrict) await chmod(to, mode);
+  // Node.js also sets the mode of an existing file.
+  await chmod(to, mode);
 }
 
 const refused = (name: string, instead: string) => (): Promise<never> =>

@@ -1,11 +1,8 @@
 // `node:os`: what holds for every plugin. Facts of the machine throw, because an invented one would mislead a monitor.
-//
-// A call is one invocation of a plugin function. A strict plugin has `strict: true` (../call.ts).
 
 import { findCall } from "../call.ts";
 import { unavailable } from "../errors.ts";
 import { ERRORS, SIGNALS } from "../linux-numbers.ts";
-import { reportUnsupported } from "../options.ts";
 import process from "./process.ts";
 
 const MACHINES: Readonly<Record<string, string>> = { x64: "x86_64", arm64: "aarch64" };
@@ -23,27 +20,11 @@ export const tmpdir = (): string => "/tmp";
 /** The name of the cluster node, during a call. */
 export const hostname = (): string => findCall()?.context.node ?? "localhost";
 
-/** The invented values that libraries get, and plugins that are not strict. */
-export const PLACEHOLDERS = {
-  release: (): string => "0.0.0",
-  version: (): string => "",
-  userInfo: () => ({ username: "nobody", uid: 65_534, gid: 65_534, homedir: homedir(), shell: null }),
-  availableParallelism: (): number => 1,
-  cpus: (): never[] => [],
-};
-
-function unknown(name: keyof typeof PLACEHOLDERS, instead: string): () => unknown {
-  return () => {
-    reportUnsupported(`os.${name}`, instead);
-    return PLACEHOLDERS[name]();
-  };
-}
-
-export const release = unknown("release", "Read /proc/sys/kernel/osrelease.");
-export const version = unknown("version", "Read /proc/sys/kernel/version.");
-export const userInfo = unknown("userInfo", "Run `id`.");
-export const availableParallelism = unknown("availableParallelism", "Run `nproc`.");
-export const cpus = unknown("cpus", "Read /proc/cpuinfo.");
+export const release = unavailable("os.release", "Read /proc/sys/kernel/osrelease.");
+export const version = unavailable("os.version", "Read /proc/sys/kernel/version.");
+export const userInfo = unavailable("os.userInfo", "Run `id`.");
+export const availableParallelism = unavailable("os.availableParallelism", "Run `nproc`.");
+export const cpus = unavailable("os.cpus", "Read /proc/cpuinfo.");
 export const networkInterfaces = unavailable("os.networkInterfaces", "Run `ip -json address`.");
 export const loadavg = unavailable("os.loadavg", "Read /proc/loadavg.");
 export const uptime = unavailable("os.uptime", "Read /proc/uptime.");

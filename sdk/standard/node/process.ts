@@ -2,8 +2,7 @@
 // anything.
 
 import { EventEmitter } from "node:events";
-import { unavailable } from "../errors.ts";
-import { reportUnsupported } from "../options.ts";
+import { unavailable, unsupported } from "../errors.ts";
 import { realGlobal } from "../real-global.ts";
 import { inCall, queueMicrotask } from "./timers.ts";
 
@@ -71,7 +70,7 @@ export const kill = unavailable("process.kill", "Use ctx.daemon or ctx.processes
 export const chdir = unavailable("process.chdir", "Use absolute paths, or the option cwd of a command.");
 
 export function umask(mask?: unknown): number {
-  if (mask !== undefined) reportUnsupported("Setting process.umask", "Give each new file its mode.");
+  if (mask !== undefined) throw unsupported("Setting process.umask", "Give each new file its mode.");
   return 0o077;
 }
 

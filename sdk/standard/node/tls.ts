@@ -1,6 +1,4 @@
 // `node:tls`, as a client. The host performs the handshake and verifies the server.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host and strict.
 
 import { X509Certificate } from "node:crypto";
 import type { TlsOptions, TlsSession } from "../../mod.ts";
@@ -11,7 +9,7 @@ import { CONNECT } from "../net/options.ts";
 import { type Channel, connectArguments, peerOf, Socket, type SocketOptions } from "../net/socket.ts";
 import { hostTlsOptions, type NodeTlsOptions } from "../net/tls-options.ts";
 import { sessionMembers } from "../net/tls-session.ts";
-import { checkOptions, ignored, isSupportedByNode, reportUnsupported } from "../options.ts";
+import { checkOptions, refused } from "../options.ts";
 
 interface ConnectOptions extends SocketOptions, NodeTlsOptions {
   readonly socket?: unknown;
@@ -20,7 +18,7 @@ interface ConnectOptions extends SocketOptions, NodeTlsOptions {
 
 const AS_CLIENT = "A plugin is a TLS client only.";
 const refuseCustomStream = unavailable("TLS over a custom stream", "Upgrade a socket of node:net.");
-const SERVER_OPTIONS = { isServer: ignored(AS_CLIENT, [false]), server: ignored(AS_CLIENT) };
+const SERVER_OPTIONS = { isServer: refused(AS_CLIENT, [false]), server: refused(AS_CLIENT) };
 
 /** A TLS client socket. It also gets the members of `sessionMembers`, which describe the handshake. */
 export class TLSSocket extends Socket {
@@ -43,7 +41,7 @@ export class TLSSocket extends Socket {
     }
 
     const call = currentCall("tls.connect");
-    const tls = this.#hostOptions(call, options.host);
+    const tls = this.#hostOptions(options.host);
     this.once("close", () => plain.destroy());
     plain.once("close", () => this.destroy());
     // The error reaches this socket, too, and libraries move their listeners here.
@@ -60,15 +58,11 @@ export class TLSSocket extends Socket {
   }
 
   /** `host`: the server's name, where the connection does not have it. */
-  #hostOptions(call: Call, host?: string): TlsOptions {
+  #hostOptions(host?: string): TlsOptions {
     const { servername, checkServerIdentity: check } = this.#options;
     const tls = hostTlsOptions({ ...this.#options, servername: servername || (host ?? null) });
-    // In Node.js, a custom `checkServerIdentity` replaces the check of the name. Only a strict plugin gets that:
-    // earlier releases made both checks, and other plugins may rely on it.
-    const replacesCheck = call.isStrict && Boolean(check) && check !== checkServerIdentity;
-    return replacesCheck && isSupportedByNode(call, "The option checkServerIdentity")
-      ? { ...tls, verifyName: false }
-      : tls;
+    // In Node.js, a custom `checkServerIdentity` replaces the check of the name.
+    return check && check !== checkServerIdentity ? { ...tls, verifyName: false } : tls;
   }
 
   /** The inherited method would connect without TLS. */
@@ -80,9 +74,9 @@ export class TLSSocket extends Socket {
   dial(call: Call): this {
     const { host, port, path } = this.#options;
     checkOptions("tls.connect", CONNECT, this.#options);
-    const tls = this.#hostOptions(call, path ? host : undefined);
+    const tls = this.#hostOptions(path ? host : undefined);
     const { tcp, unix } = call.context;
-    if (!path) return this.open(call, tcp.connect({ ...peerOf(call, this.#options), tls }), { port });
+    if (!path) return this.open(call, tcp.connect({ ...peerOf(this.#options), tls }), { port });
     const upgrade = async () => {
       const connection = await unix.connect(path);
       this.#session = await connection.startTls(tls);
@@ -133,12 +127,12 @@ export function checkServerIdentity(name: string, { raw }: { readonly raw: Uint8
 export const createServer = unavailable("tls.createServer", AS_CLIENT);
 
 /**
- * Always empty. Reading it is reported as unsupported, because a list of CAs that is built from it would trust less
+ * Always empty. Reading it throws, because a list of CAs that is built from it would trust less
  * than its author expects.
  */
 export const rootCertificates: readonly string[] = new Proxy([], {
   get(list, key) {
-    if (key === "length") reportUnsupported("tls.rootCertificates", "Without the option ca, the node's are trusted.");
+    if (key === "length") throw unsupported("tls.rootCertificates", "Without the option ca, the node's are trusted.");
     return Reflect.get(list, key);
   },
 });

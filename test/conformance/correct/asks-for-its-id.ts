@@ -19,7 +19,6 @@ async function isHere(ctx: Session, address: string): Promise<boolean> {
 export default defineResourceAgent({
   name: "asks-for-its-id",
   summary: "A correct agent",
-  strict: true,
   parameters: Type.Object({ ...ACCOUNT, address: Type.String() }),
   permissions: { net: ["{api}/login", "{api}/ips/*", "http://169.254.169.254/id"] },
   monitor: (ctx) =>

@@ -14,7 +14,6 @@ async function whyNotServing(): Promise<string | undefined> {
 export default defineResourceAgent({
   name: "controls-a-unit",
   summary: "A correct agent",
-  strict: true,
   parameters: Type.Object({}),
   permissions: { run: ["webctl *"], net: ["http://localhost:9000/ping"] },
   async monitor({ $ }) {

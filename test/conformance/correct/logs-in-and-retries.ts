@@ -6,7 +6,6 @@ import { ACCOUNT, request } from "./client.ts";
 export default defineAlertSink({
   name: "logs-in-and-retries",
   summary: "A correct sink",
-  strict: true,
   parameters: Type.Object(ACCOUNT),
   permissions: { net: ["{api}/login", "{api}/messages"] },
   async deliver({ text }, ctx) {

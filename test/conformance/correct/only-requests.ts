@@ -6,7 +6,6 @@ import { ACCOUNT, request } from "./client.ts";
 export default defineFenceDevice({
   name: "only-requests",
   summary: "A correct driver",
-  strict: true,
   parameters: Type.Object(ACCOUNT),
   permissions: { net: ["{api}/login", "{api}/servers/*"] },
   async power(target, ctx) {

@@ -6,7 +6,6 @@ import { ACCOUNT, command, holderOf } from "./client.ts";
 export default defineResourceAgent({
   name: "polls-a-task",
   summary: "A correct agent",
-  strict: true,
   parameters: Type.Object({ ...ACCOUNT, address: Type.String() }),
   permissions: { net: ["{api}/login", "{api}/ips/*", "{api}/tasks/*"] },
   timeouts: { monitor: "10s", start: "60s", stop: "60s" },

@@ -6,7 +6,6 @@ import { ACCOUNT, command, request } from "./client.ts";
 export default defineFenceDevice({
   name: "waits-for-a-task",
   summary: "A correct driver",
-  strict: true,
   parameters: Type.Object(ACCOUNT),
   permissions: { net: ["{api}/login", "{api}/servers/*", "{api}/tasks/*"] },
   async power(target, ctx) {

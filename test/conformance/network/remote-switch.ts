@@ -27,7 +27,6 @@ async function set(name: string, wanted: string): Promise<void> {
 export default defineResourceAgent({
   name: "remote-switch",
   summary: "A switch on the network",
-  strict: true,
   parameters: Type.Object({ device: Type.String({ description: "Name of the device" }) }),
   permissions: { net: ["{device}:161/udp", "{device}:443/tcp", "0.0.0.0:0/udp"] },
   timeouts: { monitor: "10s", start: "10s", stop: "10s" },

@@ -38,9 +38,9 @@ export const HTTP_STYLES: Readonly<Record<string, HttpRequest>> = {
   "ctx.fetch": ({ fetch }, url, options) => fetch(url, options),
   async "global fetch"(ctx, url, { method = "GET", body, timeoutMs } = {}) {
     const signal = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs);
-    const context = { ...ctx, shell: ctx.spawn, tcp: { ...ctx.tcp, listen: () => assert.fail("not used") } };
-    const definition = { isStrict: true, asksForLegacyTls: false };
-    return await new Call({ ...context, shell: () => assert.fail("not used") }, definition, assert.ifError).run(
+    const unused = () => assert.fail("not used");
+    const context = { ...ctx, tcp: { ...ctx.tcp, listen: unused } };
+    return await new Call({ ...context, shell: unused, dns: { lookup: unused, resolve: unused } }, assert.ifError).run(
       async () => {
         const response = await standardFetch(url, { method, body: body ?? null, signal });
         return { status: response.status, text: await response.text() };

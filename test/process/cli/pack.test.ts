@@ -175,7 +175,7 @@ test("a member of a workspace is packed with its hoisted dependencies and its si
   await assert.rejects(bundlePlugin(project), { code: "plugin-outside" });
 });
 
-test("a new project in a workspace is packed with a hoisted library, and stays strict", async () => {
+test("a new project in a workspace is packed with a hoisted library, and is strict", async () => {
   write({ "mall/package.json": { name: "mall", private: true, workspaces: ["packages/*"] } });
   library("mall/node_modules/common", "common");
   const project = await createProject("resource-agent", "kiosk", join(scratch, "mall/packages"));
@@ -191,7 +191,7 @@ test("a new project in a workspace is packed with a hoisted library, and stays s
   const loaded = (await createLoader({ plugins: ["./kiosk.tgz"], ...options }).all()).find(
     ({ name }) => name === "kiosk",
   );
-  assert.equal(loaded?.manifest?.strict, true);
+  assert.equal(loaded?.manifest?.strict, "implied");
 });
 
 test("every template of a plugin can be packed, and a node loads the tarball", async () => {

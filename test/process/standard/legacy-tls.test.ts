@@ -10,6 +10,7 @@ import { createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { TLSSocket } from "node:tls";
+import { releaseMissing, releaseProgram } from "../../releases.ts";
 import { listen, sandboxed, scratchDirectory } from "./sandboxed.ts";
 
 const directory = scratchDirectory();
@@ -52,7 +53,7 @@ const steps = {
 
 const net = ["127.0.0.1:{port}/tcp"];
 const granted = sandboxed({ net, legacyTls: true }, SOURCE);
-const plain = sandboxed({ net }, SOURCE, { strict: true });
+const plain = sandboxed({ net }, SOURCE);
 
 const LEGACY = { key: '{ "legacy": true }' };
 /** The options of Node.js for legacy TLS. 4 is SSL_OP_LEGACY_SERVER_CONNECT. */
@@ -108,8 +109,8 @@ test("each weaker option needs the permission", async () => {
   assert.equal(await plain.result("fetch", { ...modern, key: JSON.stringify(stronger) }), "TLSv1.3");
 });
 
-test("a plugin for an earlier release, which ignored such options, goes on with a warning", async () => {
-  const earlier = sandboxed({ net }, SOURCE);
+test("a lax bundle ignores such options, with a warning", { skip: releaseMissing("ab93ead") }, async () => {
+  const earlier = sandboxed({ net }, SOURCE, { bundledBy: releaseProgram("ab93ead") });
 
   assert.equal(await earlier.result("https", { ...modern, ...AS_IN_NODE }), "TLSv1.3");
   assert.match(await earlier.failure("https", { ...old, ...AS_IN_NODE }), NAMES_PERMISSION);

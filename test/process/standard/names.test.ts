@@ -48,7 +48,7 @@ inNamespaces("node:dns under permissions.net", { hosts: { [ADDRESS]: "own.exampl
     "{key}:9/udp",
     "0.0.0.0:0/udp",
   ];
-  const agent = sandboxed({ net }, SOURCE, { strict: true });
+  const agent = sandboxed({ net }, SOURCE);
   const settings = join(scratchDirectory(), "resolv.conf");
   writeFileSync(settings, "nameserver 127.0.0.1\n");
   runSync(["mount", "--bind", settings, "/etc/resolv.conf"]);

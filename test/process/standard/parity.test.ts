@@ -1,4 +1,4 @@
-// Runs the same snippets in Node.js, which is this process, and in a strict plugin in the real sandbox. The results
+// Runs the same snippets in Node.js, which is this process, and in a plugin in the real sandbox. The results
 // must be equal, unless the sandbox throws because it does not support something.
 
 import assert from "node:assert/strict";
@@ -48,7 +48,7 @@ const steps = {
   },
 };`;
 
-const plugin = sandboxed(PERMISSIONS, SOURCE, { strict: true, files: join(import.meta.dirname, "snippets") });
+const plugin = sandboxed(PERMISSIONS, SOURCE, { files: join(import.meta.dirname, "snippets") });
 
 async function inEmptyDirectory(run: () => Promise<string>): Promise<unknown> {
   rmSync(world.directory, { recursive: true, force: true });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -27,6 +27,9 @@ export interface Sandboxed {
 }
 
 interface AgentOptions {
+  /** The `systole` of an earlier release, whose bundle the host runs instead of the source. */
+  readonly bundledBy?: string;
+  /** The definition's member of that name. */
   readonly strict?: boolean;
   /** A directory with files that the source imports. */
   readonly files?: string;
@@ -34,6 +37,16 @@ interface AgentOptions {
 
 const RESULT = "result: ";
 const PARAMETERS = ["url", "port", "path", "ca", "cert", "key", "target"];
+
+/** Has `program` bundle the directory's steps.ts, and returns the path of a package with only that bundle. */
+function packed(program: string, directory: string): string {
+  const target = join(directory, "package");
+  mkdirSync(join(target, "packed"), { recursive: true });
+  writeFileSync(join(target, "package.json"), JSON.stringify({ name: "steps", version: "1.0.0" }));
+  const files = [join(directory, "steps.ts"), join(target, "packed/plugin.mjs")];
+  execFileSync(process.execPath, [program, "plugin", "bundle", ...files]);
+  return target;
+}
 
 /** `source` defines `steps`, an object of functions of `ctx`. The parameters are those of PARAMETERS. */
 export function sandboxed(permissions: Permissions, source: string, options: AgentOptions = {}): Sandboxed {
@@ -45,14 +58,14 @@ export function sandboxed(permissions: Permissions, source: string, options: Age
     `import { defineResourceAgent, Type } from "systole/sdk";
 ${source}
 export default defineResourceAgent({ name: "steps", summary: "Runs one step", permissions: ${JSON.stringify(permissions)},
-  strict: ${options.strict === true}, parameters: Type.Object({ step: Type.String(), ${parameters} }), async start() {}, async stop() {},
+  strict: ${options.strict}, parameters: Type.Object({ step: Type.String(), ${parameters} }), async start() {}, async stop() {},
   async monitor(ctx) { return { failed: "${RESULT}" + JSON.stringify((await steps[ctx.params.step](ctx)) ?? null) }; } });`,
   );
   const log: string[] = [];
   const host = createPluginHost({
     nodeName: "n1",
     stateDirectory: join(directory, "state"),
-    plugins: ["./steps.ts"],
+    plugins: [options.bundledBy === undefined ? "./steps.ts" : packed(options.bundledBy, directory)],
     pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },

@@ -90,7 +90,6 @@ const steps = {
   keep: async (ctx) => { kept = await opened(open(ctx, "wait")); kept.send("last"); },
   reuse: () => kept.send("again"),
 };`,
-  { strict: true },
 );
 
 /** The frames that the server sends after the handshake, by path. */
