@@ -3,7 +3,7 @@
 export { bundledFiles, bundledManifest } from "./catalogue/bundled.ts";
 export { describePlugin } from "./catalogue/describe.ts";
 export { describeLocalPlugins } from "./catalogue/describe-local.ts";
-export { importTransport, type PluginSource, trustOf } from "./catalogue/loader.ts";
+export { type FoundPlugin, importTransport, type PluginSource, trustOf } from "./catalogue/loader.ts";
 export { needsPacemaker } from "./catalogue/replacements.ts";
 export { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
 export { checkUse } from "./catalogue/use-check.ts";

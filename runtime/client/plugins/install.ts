@@ -134,7 +134,7 @@ export async function rollbackPlugin(
 ): Promise<PluginResult> {
   const { cib } = await queryCib(session);
   const installed = orThrow(findLocked(cib, name, options.kind));
-  const parameters = await rollbackChanges(session, cib, installed);
+  const { parameters, notes = [] } = await rollbackChanges(session, cib, installed);
 
   const failure = options.force ? undefined : await checkRollback(session, installed);
   if (failure !== undefined) {
@@ -144,23 +144,25 @@ export async function rollbackPlugin(
     throw new ReviewError("plugin-unproven", `${failure}${hint}`, review);
   }
 
-  const warnings = options.force ? [forceWarning(installed.kind)] : [];
+  const warnings = [...notes, ...(options.force ? [forceWarning(installed.kind)] : [])];
   const result = await commit(session, options, (now) => rollbackPluginEdits(now, name, options.kind), warnings);
   return { ...result, ...given({ parameters }) };
 }
 
+/** `notes`: the node's warnings about the previous version. */
 async function rollbackChanges(
   session: Session,
   cib: Element,
   installed: LockedPlugin,
-): Promise<ParameterChange[] | undefined> {
+): Promise<{ readonly parameters?: ParameterChange[]; readonly notes?: readonly string[] }> {
   const { name, current, previous } = installed;
-  if (previous === undefined) return undefined;
+  if (previous === undefined) return {};
 
   const [before, after] = await Promise.all(
     [current, previous].map(({ sha512 }) => describeVersion(session, name, sha512)),
   );
-  return before && after && changesInUse(cib, installed, before.parameters, after.parameters);
+  const parameters = before && after && changesInUse(cib, installed, before.parameters, after.parameters);
+  return given({ parameters, notes: after?.warnings });
 }
 
 export async function removePlugin(session: Session, name: string, options: PluginOptions = {}): Promise<PluginResult> {

@@ -92,7 +92,7 @@ export const pluginSchema = closed({
     Type.Array(closed({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) })),
   ),
   traits: Type.Optional(traitsSchema),
-  /** A message for each unknown member of its definition. */
+  /** About members of its definition that have no effect, and about the lax version that it would replace. */
   warnings: Type.Optional(texts),
   /** Why it cannot be used, if so. */
   problem: Type.Optional(closed({ code: Type.String(), text: Type.String() })),

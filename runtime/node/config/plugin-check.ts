@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { referenceOf } from "../../model/plugin-kinds.ts";
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { importTransport } from "../../plugin-host/describing.ts";
+import { type FoundPlugin, importTransport } from "../../plugin-host/describing.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { readParameters, resolveSecrets } from "../../plugin-host/manifests.ts";
 import { openPluginPool } from "../../plugin-host/mod.ts";
@@ -50,17 +50,21 @@ export async function checkNodeConfig(config: NodeConfig, locked: readonly Locke
   checkSandbox(config);
 
   const fingerprint = keyFingerprint(readKeyFile(config.keyFile));
-  return { fingerprint, fullTrust: await checkConfiguredPlugins(config, locked) };
+  const plugins = await checkConfiguredPlugins(config, locked);
+  const fullTrust = plugins.flatMap(({ kind, name, trust }) =>
+    trust === "full trust" && kind ? [referenceOf(kind, name)] : [],
+  );
+  return { fingerprint, fullTrust, plugins };
 }
 
 /**
- * Loads the plugins, and returns those that have full trust.
+ * Loads the plugins, and returns those of the node's file.
  * @throws SystoleError `plugin-invalid`
  */
 export async function checkConfiguredPlugins(
   config: NodeConfig,
   locked: readonly LockedPlugin[] = [],
-): Promise<readonly string[]> {
+): Promise<readonly FoundPlugin[]> {
   const directory = await mkdtemp(join(tmpdir(), "systole-check-"));
   const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
   const sources = { plugins, trustedPlugins, pluginsBase };
@@ -98,7 +102,7 @@ export async function checkConfiguredPlugins(
       const text = `The node would start without ${problems.length} of its plugins. ${problems.join(" ")}`;
       throw new SystoleError("plugin-invalid", text);
     }
-    return all.flatMap(({ kind, name, trust }) => (trust === "full trust" && kind ? [referenceOf(kind, name)] : []));
+    return all;
   } catch (error) {
     throw error instanceof PluginError ? new SystoleError("plugin-invalid", error.message) : error;
   } finally {

@@ -36,7 +36,6 @@ import { type Baseline, type CandidateOptions, Candidates, closedSource } from "
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
-import type { LocalPlugins } from "./local-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginTrust, ProofRequest } from "./types.ts";
 
@@ -49,7 +48,6 @@ const RETRY_DEVICE_MS = 60_000;
 
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
-  readonly local: LocalPlugins;
   /** The digests that start records name. */
   readonly pinned: () => readonly string[];
   /** Supported plugin API versions. */
@@ -111,7 +109,7 @@ export class AgreedPlugins implements PluginTrust {
 
   constructor(options: AgreedOptions) {
     this.#options = options;
-    this.#candidates = new Candidates(options, this.#known);
+    this.#candidates = new Candidates(options, this.#known, (kind, name) => this.locked(kind, name));
   }
 
   lockChanged(cib: Element): void {

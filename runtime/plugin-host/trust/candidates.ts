@@ -4,7 +4,8 @@
 // A version is tested by running it beside the present one (update-tests.ts). The verdict is called a proof.
 
 import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
-import type { PluginVersion } from "../../model/records/plugin-lock.ts";
+import { strictnessWarning } from "../../model/plugins/strictness.ts";
+import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
@@ -14,6 +15,7 @@ import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { KnownVersions } from "./known-versions.ts";
+import type { LocalPlugins } from "./local-plugins.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { FetchedBundle, ProofRequest } from "./types.ts";
@@ -29,6 +31,7 @@ export interface CandidateOptions {
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
   readonly updateTests: UpdateTests;
   readonly trust: Trust;
+  readonly local: LocalPlugins;
   /** Fetches a bundle from another node. */
   readonly fetch: (sha512: string) => Promise<FetchedBundle>;
 }
@@ -46,16 +49,20 @@ export async function closedSource(shown: string, bytes: Uint8Array): Promise<Pl
   return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
 }
 
+type FindLocked = (kind: string, name: string) => LockedPlugin | undefined;
+
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
+  readonly #locked: FindLocked;
   /** The manifests that were read, by digest. */
   readonly #manifests = new Map<string, Manifest>();
 
   /** `known` records each version that passed. */
-  constructor(options: CandidateOptions, known: KnownVersions) {
+  constructor(options: CandidateOptions, known: KnownVersions, locked: FindLocked) {
     this.#options = options;
     this.#known = known;
+    this.#locked = locked;
   }
 
   /** Reads the manifest in a temporary process. */
@@ -76,10 +83,28 @@ export class Candidates {
     return manifest;
   }
 
+  /** Its warnings include what would change if this strict version replaced a lax one. */
   async describe(sha512: string): Promise<PluginDescription> {
     const manifest = await this.manifestOf(sha512);
-    const { kind, name } = manifest;
-    return describePlugin({ origin: "agreed", file: sha512, kind, name, trust: this.#options.trust, manifest });
+    const { kind, name, warnings = [] } = manifest;
+    const plugin = describePlugin({ origin: "agreed", file: sha512, kind, name, trust: this.#options.trust, manifest });
+    if (manifest.strict === undefined) return plugin;
+
+    const replaced = await this.#inUse(manifest);
+    if (replaced === undefined || (replaced !== "unreadable" && replaced.strict !== undefined)) return plugin;
+    return { ...plugin, warnings: [...warnings, strictnessWarning(name, replaced !== "unreadable")] };
+  }
+
+  /** The manifest of the plugin that has this kind and name now: the cluster's, or else that of the node's file. */
+  async #inUse({ kind, name }: Manifest): Promise<Manifest | "unreadable" | undefined> {
+    const locked = this.#locked(kind, name);
+    if (locked === undefined) return (await this.#options.local.find({ kind, name }))?.manifest;
+    try {
+      return await this.manifestOf(locked.current.sha512);
+    } catch (error) {
+      if (error instanceof PluginError) return "unreadable";
+      throw error;
+    }
   }
 
   /** The bytes of a bundle, from this node's store or else from another node. Throws PluginError. */

@@ -101,8 +101,8 @@ async function install(
   const bundle = await bundlePlugin(spec);
   const offer = await offerBundle(session, { bundle, signatures: [] });
   await refuseTakenName(session, offer);
-  const { kind, name, permissions } = offer.plugin;
-  await requireApproval(approve, { name, candidate: { offer, bundle }, grants: permissions, warnings: [] });
+  const { kind, name, permissions, warnings = [] } = offer.plugin;
+  await requireApproval(approve, { name, candidate: { offer, bundle }, grants: permissions, warnings });
   io.out(`${(await deploy(io, options, session, spec)) ?? UNCHANGED}\n`);
   return { kind, name };
 }

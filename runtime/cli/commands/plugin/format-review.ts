@@ -62,7 +62,7 @@ export function reviewLines(
 }
 
 /** The review as `--json` prints it. */
-export function reviewData({ name, candidate, installed, grants, traits, parameters }: Review): object {
+export function reviewData({ name, candidate, installed, grants, traits, parameters, warnings }: Review): object {
   const requested = candidate?.offer.plugin.permissions ?? installed?.current.permissions ?? grants;
   const before = installed && respelled(installed, requested, parameters).current.permissions;
   return {
@@ -75,6 +75,7 @@ export function reviewData({ name, candidate, installed, grants, traits, paramet
     grants,
     traits: candidate?.offer.plugin.traits ?? traits,
     parameters,
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 
