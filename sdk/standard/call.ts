@@ -1,10 +1,5 @@
 // Tracks the running call of a plugin function, for the standard APIs: the sandbox's versions of `fetch`, `node:fs`,
 // `node:net` and so on. They have no privileges of their own: each is a layer over that call's `ctx`.
-//
-// The terms of this directory (see also docs/reference/standard-apis.md):
-// - A call is one invocation of a plugin function, such as `monitor`. What it opens ends with it.
-// - The host is the plugin host: the part of the cluster node that performs the requests of `ctx`.
-// - A denial is the host's refusal of a request that the plugin's permissions, or grants, do not allow.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Dns } from "../grants/names.ts";

@@ -1,6 +1,4 @@
 // The global `fetch`, over `ctx.http`. Each redirect is a new request, so the host checks it against the grants.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. call.ts defines call, host and grant.
 
 import type { HttpResponse, TlsOptions } from "../mod.ts";
 import { type Call, currentCall } from "./call.ts";

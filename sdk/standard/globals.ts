@@ -1,7 +1,5 @@
 // The globals that the bundler substitutes in a plugin. The real global object is not changed: a transport or an
 // exported agent shares it with the host.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. call.ts defines call and host.
 
 import { type Call, findCall } from "./call.ts";
 import { fetch } from "./fetch.ts";

@@ -1,8 +1,8 @@
 // Monitors a Redis replica. With a primary, the replica follows it; without one, it stands for election. Following can
 // replace all data, so a copy with writes of its own is saved first, and another database never follows.
 //
-// A "copy" is the data on one node. "The record" is the cluster's record of the last primary, and the "marker" is the
-// position that a primary stores in the data (position.ts). docs/internals/replication.md has the other terms.
+// The "marker" is the position that a primary stores in the data (position.ts). docs/internals/replication.md has the
+// other terms.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { CannotKeep } from "../shared/kept-copies.ts";

@@ -1,6 +1,4 @@
 // Implements Node's ChildProcess on top of a command that launch.ts has started. Used by node:child_process and zx.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";

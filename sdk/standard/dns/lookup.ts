@@ -1,6 +1,4 @@
 // `dns.lookup`: the node's own resolver, with /etc/hosts and the search domains.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import type { LookupAddress, LookupOptions } from "node:dns";
 import { findCall } from "../call.ts";

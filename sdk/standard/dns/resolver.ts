@@ -1,7 +1,5 @@
 // The DNS queries of `node:dns`. A client only holds settings, so calls can share one: each query belongs to the call
 // that makes it.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import type { RecordType } from "../../grants/names.ts";
 import type { Endpoint } from "../../mod.ts";

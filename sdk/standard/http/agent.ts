@@ -1,7 +1,5 @@
 // `http.Agent`. The host keeps no connection between requests, so an agent only carries options and limits, and can be
 // shared between calls.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call and host.
 
 import { EventEmitter } from "node:events";
 import type { AgentOptions } from "node:http";

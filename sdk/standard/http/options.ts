@@ -1,6 +1,4 @@
 // Normalizes the overloaded arguments of `http.request`.
-//
-// The host is the plugin host, which sends the request (../call.ts).
 
 import { Buffer } from "node:buffer";
 import type { TlsOptions } from "../../mod.ts";

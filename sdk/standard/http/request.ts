@@ -1,6 +1,4 @@
 // `http.ClientRequest` over `ctx.http`, so that a grant for a URL is enough.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host and grant.
 
 import { Buffer } from "node:buffer";
 import { PassThrough, Writable } from "node:stream";

@@ -1,6 +1,4 @@
 // `http.IncomingMessage` over a response of the host.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call and host.
 
 import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";

@@ -1,6 +1,4 @@
 // `net.Server` over `ctx.tcp.listen`. It listens until its call ends.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { EventEmitter } from "node:events";
 import type { ServerOpts } from "node:net";

@@ -1,7 +1,5 @@
 // `net.Socket` over a connection of the host. It belongs to the call that connected it, and ends silently with that
 // call: a `close` event would make client libraries reconnect outside of any call.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call and host.
 
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";

@@ -1,6 +1,4 @@
 // `node:dgram` over `ctx.udp`. A socket belongs to the call that binds it, and ends silently with that call.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { Buffer } from "node:buffer";
 import type { BindOptions, SocketOptions } from "node:dgram";

@@ -1,6 +1,4 @@
 // `node:dns`: the callback forms of dns-promises.ts.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { findCall } from "../call.ts";
 import { defaultClient, queryFunctions, type ResolverOptions, resolverMembers } from "../dns/resolver.ts";

@@ -1,6 +1,4 @@
 // `node:timers/promises`. A wait also ends, with an error, at the deadline of its call.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { findCall } from "../call.ts";
 import { delay, nextTurn as setImmediate, type TimerOptions } from "./timers.ts";

@@ -1,7 +1,5 @@
 // `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that
 // call.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { findCall } from "../call.ts";
 import { abortError } from "../errors.ts";

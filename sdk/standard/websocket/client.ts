@@ -1,8 +1,6 @@
 // The `WebSocket` of the WHATWG standard, over `ctx.tcp`. It belongs to the call that opened it, and ends silently with
 // that call. undici's client would add 526 kB to every bundle that tests for the global, and displace the dispatcher of
 // a plugin's own undici.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { Buffer } from "node:buffer";
 import type { Connection, TlsOptions } from "../../mod.ts";

@@ -1,6 +1,4 @@
 // One command of `$`: zx's own ProcessPromise, with all access to processes and files routed through `ctx`.
-//
-// Part of the APIs that a plugin gets in place of those of Node.js. ../call.ts defines call, host and denial.
 
 import { Buffer } from "node:buffer";
 import { Writable } from "node:stream";

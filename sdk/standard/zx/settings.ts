@@ -1,7 +1,5 @@
 // The settings of `$`, such as `$.cwd`: those of a module's top level, of one call, and of one `within` block. None
 // outlives its scope.
-//
-// A call is one invocation of a plugin function (../call.ts).
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { CommandOptions } from "../../dollar.ts";

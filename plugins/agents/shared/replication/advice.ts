@@ -1,7 +1,7 @@
 // Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster
 // cannot recover by itself.
 //
-// A "copy" is the data on one node. It "qualifies" if the rules of the election (rules.ts) allow its promotion.
+// A copy "qualifies" if the rules of the election (rules.ts) allow its promotion.
 
 import { formatRefusal, prospects, termOf } from "./election.ts";
 import { type Instance, readPeers, resourceId } from "./peers.ts";

@@ -1,6 +1,6 @@
 // The election of a primary. While there is none, each replica publishes its position, checks whether it may be
 // promoted (rules.ts), and sets its promotion score. The replica that the cluster promotes claims the role in the
-// shared record (record.ts). A "copy" is the data on one node; docs/internals/replication.md has the other terms.
+// shared record (record.ts).
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";

@@ -1,6 +1,5 @@
-// Compares the histories of copies with each other, and with the shared record (record.ts). A "copy" is the data on one
-// node. A history is the line of writes that a promotion begins, such as a PostgreSQL timeline. Names and offsets alone
-// are not enough: two servers that are promoted without knowing of each other can give their histories the same number.
+// Compares the histories of copies with each other, and with the shared record (record.ts). Names and offsets alone are
+// not enough: two servers that are promoted without knowing of each other can give their histories the same number.
 
 import { forksOf, type HistoryEnd, type Position, type ReplicationRecord } from "./record.ts";
 

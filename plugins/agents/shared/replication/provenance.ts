@@ -1,9 +1,8 @@
 // The provenance of a copy: what has happened to its data outside the cluster's control. An agent reads that from the
 // data, and notes it here, because the next start of the server erases the evidence. See docs/internals/replication.md.
 //
-// A "copy" is the data on one node, and "the record" is the cluster's record of the last primary (record.ts). This file
-// also keeps the copy's high-water mark, which reveals a rollback, and notes which nodes ran a primary during a
-// maintenance.
+// This file also keeps the copy's high-water mark, which reveals a rollback, and notes which nodes ran a primary during
+// a maintenance.
 
 import type { Instance } from "./peers.ts";
 import { NotCommitted, nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";

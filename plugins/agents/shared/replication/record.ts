@@ -1,6 +1,5 @@
 // The durable record of a replicated service, which all nodes share: its last primary, and which replicas have its
-// data. A "copy" is the data on one node. docs/internals/replication.md has the other terms, and the proof that no
-// synchronous commit is lost.
+// data. docs/internals/replication.md has the proof that no synchronous commit is lost.
 
 import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 

@@ -1,8 +1,8 @@
 // Decides which copies of a database may be promoted. The rules are pure functions of the shared record (record.ts) and
 // of the positions that the instances publish. docs/internals/replication.md explains why they are safe.
 //
-// A "copy" is the data on one node, and a "history" is the line of writes that a promotion begins. A copy's "reach" is
-// the offset up to which it has the last primary's writes. The "floor" is the least reach that the record demands.
+// A copy's "reach" is the offset up to which it has the last primary's writes. The "floor" is the least reach that the
+// record demands.
 
 import { contains, isNamesake, isUnknownHistory } from "./histories.ts";
 import { forksOf, type Position, type ReplicationRecord } from "./record.ts";
