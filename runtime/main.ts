@@ -65,7 +65,6 @@ import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
-import { nativeProblem } from "./os/native.ts";
 import type { Workload } from "./os/processes/v8-flags.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
@@ -165,16 +164,10 @@ function openConfiguredAudit({ audit: file }: NodeConfig, log: Log, closers: Clo
   return audit;
 }
 
-/**
- * The groups that may use the control socket. Without native calls a caller cannot be identified, so only the node's
- * own user has access then.
- */
-async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
+/** The groups that may use the control socket. */
+async function openAccess({ access }: NodeConfig): Promise<Access> {
   const [readOnly, change] = await findGroups([access.readOnly, access.change]);
-  const problem = readOnly === undefined && change === undefined ? undefined : nativeProblem();
-  if (problem === undefined) return given({ readOnly, change });
-  log.write("warn", `Only the user of this node can use it, and no group: ${problem}.`, { code: "access" });
-  return {};
+  return given({ readOnly, change });
 }
 
 function memberPluginSettings(config: NodeConfig) {
@@ -250,7 +243,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     events: subscribers,
     onError: (error, method) => logFailedRequest(log, method, error),
     redactEvent: async (event) => ({ ...event, text: (await redactor.textRedactor(host.cib))(event.text) }),
-    access: { ...(await openAccess(config, log)), ...given({ booth: await boothAtStart(host.cib) }) },
+    access: { ...(await openAccess(config)), ...given({ booth: await boothAtStart(host.cib) }) },
     acls: new AclGate(host),
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),

@@ -5,7 +5,6 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configSection } from "../model/cib/sections.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { errorText } from "../os/errors.ts";
-import { nativeProblem } from "../os/native.ts";
 import { findUser, type User } from "../os/system-names.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { Caller } from "./access.ts";
@@ -19,7 +18,7 @@ const BOOTH_USER = "hacluster";
  * never refuses booth.
  */
 export async function boothAtStart(cib: Element): Promise<User | undefined> {
-  return usesTickets(cib) && nativeProblem() === undefined ? await findUser(BOOTH_USER) : undefined;
+  return usesTickets(cib) ? await findUser(BOOTH_USER) : undefined;
 }
 
 /**
@@ -38,8 +37,6 @@ export function watchForBooth(
     const user = await findUser(BOOTH_USER);
     if (user === undefined || !isWatching) return;
 
-    const problem = nativeProblem();
-    if (problem !== undefined) throw new Error(problem);
     server.admitBooth(user);
     isWatching = false;
   };

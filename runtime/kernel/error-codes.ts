@@ -35,6 +35,7 @@ export const ERROR_CODES = {
   "config-two-transports": ["config", "The node's configuration names more than one transport."],
   "config-lossy": ["config", "The node's configuration could lose data in a split brain."],
   "unfenced-mode": ["failed", "The change is not safe in the unfenced mode, or the mode cannot be switched now."],
+  "native-module": ["config", "The npm package koffi, which a node needs for its system calls, cannot be loaded."],
   watchdog: ["system", "The watchdog device is missing or unusable."],
   "key-unreadable": ["config", "A key file cannot be read."],
   "key-invalid": ["config", "A key file has the wrong format."],

@@ -9,7 +9,8 @@ import { openFileHelper } from "../os/files/helper-process.ts";
 import { Mounts } from "../os/files/mounts.ts";
 import { isolateForeignFiles } from "../os/files/resource-files.ts";
 import { type Log, type ProcessLog, stackOf } from "../os/log.ts";
-import { exitImmediately, nativeProblem } from "../os/native.ts";
+import { exitImmediately } from "../os/native.ts";
+import { nativeModule } from "../os/native-module.ts";
 import { adoptOrphans } from "../os/orphans.ts";
 import { useControlGroups } from "../os/processes/control-groups.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
@@ -37,8 +38,12 @@ export function childEnvironment(): Readonly<Record<string, string>> {
   return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
 }
 
-/** Makes the exit immediate, and reports an exception during the start. Call first. */
+/**
+ * Loads the native module, makes the exit immediate, and reports an exception during the start. Call first.
+ * @throws SystoleError `native-module`
+ */
 export function guardStart(): void {
+  nativeModule();
   // Whatever the reason for the exit, another thread may be inside a native library.
   process.on("exit", exitImmediately);
   process.on("uncaughtExceptionMonitor", reportFailedStart);
@@ -104,12 +109,8 @@ function handleBugs(log: ProcessLog): void {
   process.on("unhandledRejection", (error) => exitForBug(log, error));
 }
 
-/**
- * Lets the node start processes through its spawner, unless native calls are missing: the spawner needs one to die with
- * the node.
- */
+/** Lets the node start processes through its spawner. */
 function allowSpawner(log: ProcessLog): void {
-  if (nativeProblem() !== undefined) return;
   resourceStarts.useSpawner({
     open: (onEnd) => new SpawnerProcess(onEnd),
     onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),

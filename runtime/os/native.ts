@@ -1,13 +1,10 @@
-// Calls into the C library through koffi. Without koffi (no build for this machine, or optional packages omitted)
-// nothing throws: each function reports failure, and `nativeProblem` says why.
-// The only other native calls are in watch/descriptors.ts, programs/posix-spawn.ts, processes/time-slices.ts,
-// files/native-calls.ts and runtime/plugin-host/corosync/.
+// Calls into the C library. The only other native calls are in watch/descriptors.ts, programs/posix-spawn.ts,
+// processes/time-slices.ts, files/native-calls.ts and runtime/plugin-host/corosync/.
 
 import { constants as fsConstants } from "node:fs";
-import { createRequire } from "node:module";
 import { constants, endianness } from "node:os";
 import { tryOrUndefined } from "./best-effort.ts";
-import { errorText } from "./errors.ts";
+import { nativeCalls } from "./native-module.ts";
 
 /** A thread's scheduling policy: SCHED_OTHER or SCHED_RR. */
 export type Scheduling =
@@ -99,76 +96,37 @@ interface CLibrary {
   readonly errno: () => number;
 }
 
-let loaded: CLibrary | { readonly problem: string } | undefined;
-
-/** Loaded lazily: it takes about 20 ms, and most commands never need it. */
-function library(): CLibrary | undefined {
-  loaded ??= load();
-  return "problem" in loaded ? undefined : loaded;
-}
-
-/**
- * The stack of native calls. Corosync's libraries put buffers of 1 MiB on the stack. The size cannot change after the
- * first native call.
- */
-const STACK_BYTES = 4 * 1024 * 1024;
-
-/** The package, or a clause that says why it is unavailable. */
-export function loadKoffi(): typeof import("koffi") | { readonly problem: string } {
-  if (process.platform !== "linux") return { problem: `this is ${process.platform}, not Linux` };
-  try {
-    const koffi: typeof import("koffi") = createRequire(import.meta.url)("koffi");
-    if (koffi.config().sync_stack_size !== STACK_BYTES)
-      koffi.config({ sync_stack_size: STACK_BYTES, async_stack_size: STACK_BYTES });
-    return koffi;
-  } catch (error) {
-    return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
-  }
-}
-
-function load(): CLibrary | { readonly problem: string } {
-  const koffi = loadKoffi();
-  if ("problem" in koffi) return koffi;
-
-  try {
-    const c = koffi.load(null);
-    return {
-      setScheduler: c.func("int sched_setscheduler(int id, int policy, const int *priority)"),
-      limit: c.func("int prlimit(int pid, int resource, const uint64_t *wanted, _Out_ uint64_t *present)"),
-      waitFor: c.func("int waitpid(int pid, int *status, int options)"),
-      waitId: c.func("int waitid(int type, int id, int *info, int options)"),
-      processOption: c.func("int prctl(int option, unsigned long value)"),
-      control: c.func("int fcntl(int descriptor, int command, int flags)"),
-      device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
-      socket: c.func("int socket(int family, int type, int protocol)"),
-      connectAsync: c.func("int connect(int socket, const uint8_t *address, unsigned int addressLength)").async,
-      sendTo: c.func(
-        "long sendto(int socket, const uint8_t *bytes, size_t length, int flags, const uint8_t *address, unsigned int addressLength)",
-      ),
-      socketOption: c.func("int getsockopt(int socket, int level, int name, uint32_t *value, uint32_t *length)"),
-      setAttribute: c.func(
-        "int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)",
-      ),
-      interfaceIndex: c.func("unsigned int if_nametoindex(const char *name)"),
-      memoryFile: c.func("int memfd_create(const char *name, unsigned int flags)"),
-      close: c.func("int close(int descriptor)"),
-      end: c.func("void _exit(int code)"),
-      trim: tryOrUndefined(() => c.func("int malloc_trim(size_t keptBytes)")),
-      errno: () => koffi.errno(),
-    };
-  } catch (error) {
-    return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
-  }
-}
+const library = nativeCalls((koffi): CLibrary => {
+  const c = koffi.load(null);
+  return {
+    setScheduler: c.func("int sched_setscheduler(int id, int policy, const int *priority)"),
+    limit: c.func("int prlimit(int pid, int resource, const uint64_t *wanted, _Out_ uint64_t *present)"),
+    waitFor: c.func("int waitpid(int pid, int *status, int options)"),
+    waitId: c.func("int waitid(int type, int id, int *info, int options)"),
+    processOption: c.func("int prctl(int option, unsigned long value)"),
+    control: c.func("int fcntl(int descriptor, int command, int flags)"),
+    device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
+    socket: c.func("int socket(int family, int type, int protocol)"),
+    connectAsync: c.func("int connect(int socket, const uint8_t *address, unsigned int addressLength)").async,
+    sendTo: c.func(
+      "long sendto(int socket, const uint8_t *bytes, size_t length, int flags, const uint8_t *address, unsigned int addressLength)",
+    ),
+    socketOption: c.func("int getsockopt(int socket, int level, int name, uint32_t *value, uint32_t *length)"),
+    setAttribute: c.func(
+      "int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)",
+    ),
+    interfaceIndex: c.func("unsigned int if_nametoindex(const char *name)"),
+    memoryFile: c.func("int memfd_create(const char *name, unsigned int flags)"),
+    close: c.func("int close(int descriptor)"),
+    end: c.func("void _exit(int code)"),
+    trim: tryOrUndefined(() => c.func("int malloc_trim(size_t keptBytes)")),
+    errno: () => koffi.errno(),
+  };
+});
 
 /** malloc_trim: returns freed memory to the system. Compilation leaves some MiB behind. */
 export function releaseFreeMemory(): void {
-  library()?.trim?.(0);
-}
-
-/** A clause that says why native calls are unavailable; undefined if they work. */
-export function nativeProblem(): string | undefined {
-  return library() === undefined && loaded !== undefined && "problem" in loaded ? loaded.problem : undefined;
+  library().trim?.(0);
 }
 
 /**
@@ -177,7 +135,6 @@ export function nativeProblem(): string | undefined {
  */
 export function setScheduling(threadId: number, scheduling: Scheduling): number {
   const c = library();
-  if (c === undefined) return constants.errno.ENOSYS;
   const ordinary = scheduling.policy === "ordinary";
   const flags = !ordinary && scheduling.inherited ? 0 : SCHED_RESET_ON_FORK;
   const policy = (ordinary ? SCHED_OTHER : SCHED_RR) | flags;
@@ -187,24 +144,24 @@ export function setScheduling(threadId: number, scheduling: Scheduling): number 
 /** The soft limit of this process; undefined on failure. */
 export function resourceLimit(resource: number): bigint | undefined {
   const present: Limits = [0, 0];
-  return library()?.limit(0, resource, null, present) === 0 ? BigInt(present[0]) : undefined;
+  return library().limit(0, resource, null, present) === 0 ? BigInt(present[0]) : undefined;
 }
 
 /** Sets the soft limit of a process (0: this one), capped by the unchanged hard limit. Returns false on failure. */
 export function setResourceLimit(pid: number, resource: number, soft: bigint): boolean {
   const c = library();
   const present: Limits = [0, 0];
-  if (c === undefined || c.limit(pid, resource, null, present) !== 0) return false;
+  if (c.limit(pid, resource, null, present) !== 0) return false;
   const hard = BigInt(present[1]);
   return c.limit(pid, resource, [soft < hard ? soft : hard, hard], null) === 0;
 }
 
 /**
  * _exit(2). `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts if a
- * native library was about to call back into that thread. Returns only if native calls are unavailable.
+ * native library was about to call back into that thread.
  */
 export function exitImmediately(code: number): void {
-  library()?.end(code);
+  library().end(code);
 }
 
 /**
@@ -212,13 +169,13 @@ export function exitImmediately(code: number): void {
  * Not for children of `node:child_process`, which reaps them itself.
  */
 export function reapChild(pid: number): boolean {
-  return library()?.waitFor(pid, null, WNOHANG) === pid;
+  return library().waitFor(pid, null, WNOHANG) === pid;
 }
 
 /** The pid of a child that is waiting to be reaped, if any. Does not reap it. */
 export function zombieChild(): number | undefined {
   const info = new Int32Array(new ArrayBuffer(SIGINFO_BYTES));
-  library()?.waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT);
+  library().waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT);
   return info[SIGINFO_PID_WORD] || undefined;
 }
 
@@ -227,33 +184,32 @@ export function zombieChild(): number | undefined {
  * Returns false on failure.
  */
 export function becomeSubreaper(): boolean {
-  return library()?.processOption(PR_SET_CHILD_SUBREAPER, 1) === 0;
+  return library().processOption(PR_SET_CHILD_SUBREAPER, 1) === 0;
 }
 
 /**
  * Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure.
  */
 export function dieWithParent(): boolean {
-  return library()?.processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
+  return library().processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
 }
 
 /** memfd_create(2): the descriptor of an empty file that is in no directory. Undefined on failure. */
 export function createMemoryFile(name: string): number | undefined {
-  const descriptor = library()?.memoryFile(name, MFD_CLOEXEC) ?? -1;
+  const descriptor = library().memoryFile(name, MFD_CLOEXEC);
   return descriptor === -1 ? undefined : descriptor;
 }
 
 /** Sets O_NONBLOCK. Returns false on failure. */
 export function setNonBlocking(descriptor: number): boolean {
   const c = library();
-  const flags = c?.control(descriptor, F_GETFL, 0) ?? -1;
-  return flags !== -1 && c?.control(descriptor, F_SETFL, flags | fsConstants.O_NONBLOCK) === 0;
+  const flags = c.control(descriptor, F_GETFL, 0);
+  return flags !== -1 && c.control(descriptor, F_SETFL, flags | fsConstants.O_NONBLOCK) === 0;
 }
 
 /** ioctl(2); `value` is read and written. Returns 0 or an errno. */
 export function controlDevice(descriptor: number, request: number, value: Int32Array): number {
   const c = library();
-  if (c === undefined) return constants.errno.ENOSYS;
   return c.device(descriptor, request, value) === 0 ? 0 : c.errno();
 }
 
@@ -262,15 +218,12 @@ export function controlDevice(descriptor: number, request: number, value: Int32A
  * Returns 0 or an errno: EAGAIN if the receiver's queue is full.
  */
 export function sendDatagram(path: string, text: string): number {
-  const c = library();
-  if (c === undefined) return constants.errno.ENOSYS;
-  return sendOnce(c, AF_UNIX, unixAddress(path.replace(/^@/, "\0")), Buffer.from(text));
+  return sendOnce(library(), AF_UNIX, unixAddress(path.replace(/^@/, "\0")), Buffer.from(text));
 }
 
 /** Sends one Ethernet frame to a hardware address, without blocking. Returns 0 or an errno. */
 export function sendFrame(device: string, etherType: number, to: Uint8Array, payload: Uint8Array): number {
   const c = library();
-  if (c === undefined) return constants.errno.ENOSYS;
   const index = c.interfaceIndex(device);
   if (index === 0) return constants.errno.ENODEV;
 
@@ -302,7 +255,6 @@ function unixAddress(path: string): Buffer {
 /** Connects to a Unix stream socket in one of libuv's threads. Resolves to the descriptor, or to a negative errno. */
 export async function connectInThread(path: string): Promise<number> {
   const c = library();
-  if (c === undefined) return -constants.errno.ENOSYS;
   const socket = c.socket(AF_UNIX, SOCK_STREAM_CLOEXEC_NONBLOCK, 0);
   if (socket < 0) return -c.errno();
 
@@ -335,10 +287,10 @@ export function socketPeer(socket: number): PeerCredentials | undefined {
 }
 
 /** A socket option that is an array of numbers; undefined if it is missing or has more than `most`. */
-function option(c: CLibrary | undefined, socket: number, name: number, most: number): number[] | undefined {
+function option(c: CLibrary, socket: number, name: number, most: number): number[] | undefined {
   const value = new Uint32Array(most);
   const length = new Uint32Array([value.byteLength]);
-  if (c?.socketOption(socket, SOL_SOCKET, name, value, length) !== 0) return undefined;
+  if (c.socketOption(socket, SOL_SOCKET, name, value, length) !== 0) return undefined;
   return [...value.subarray(0, (length[0] ?? 0) / value.BYTES_PER_ELEMENT)];
 }
 
@@ -354,7 +306,6 @@ const NO_ID = 0xffff_ffff;
  */
 export function setGroupAcl(path: string, groups: readonly number[]): number {
   const c = library();
-  if (c === undefined) return constants.errno.ENOSYS;
   const entries = [
     [ACL.owner, ACL_READ_WRITE, NO_ID],
     [ACL.owningGroup, ACL_READ_WRITE, NO_ID],

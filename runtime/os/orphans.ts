@@ -26,8 +26,8 @@ function zombiesHere(): number[] {
 }
 
 /**
- * Makes this process the parent of its orphaned descendants, and reaps them. Does nothing where they could not be
- * reaped: without native calls, or if the kernel does not list children.
+ * Makes this process the parent of its orphaned descendants, and reaps them. Does nothing if the kernel does not
+ * list children, because they could not be reaped then.
  */
 export function adoptOrphans(): void {
   if (childrenOf(process.pid) === undefined || !becomeSubreaper()) return;

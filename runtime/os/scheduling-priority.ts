@@ -9,7 +9,7 @@ import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { performance } from "node:perf_hooks";
 import { succeeds, tryOrUndefined } from "./best-effort.ts";
-import { nativeProblem, RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
+import { RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { leaveCpuGroup } from "./processes/cpu-group.ts";
 import { procText, threadsOf } from "./processes/proc.ts";
 import { limitTimeSlice } from "./processes/time-slices.ts";
@@ -124,9 +124,6 @@ function cpuProblem(refusal: number, cpu: GrantedPriority["cpu"]): string | unde
     cpu === "nice"
       ? "This node gets a larger CPU share than other programs, but no real-time priority"
       : "This node gets no more CPU time than any other program, so a busy machine makes it slow";
-  if (refusal === constants.errno.ENOSYS)
-    return `${effect}: ${nativeProblem()}. Install it with its optional packages.`;
-
   const remedy =
     process.getuid?.() === 0
       ? "It needs the capability CAP_SYS_NICE, and on some kernels no systemd unit may have CPUQuota or CPUWeight"

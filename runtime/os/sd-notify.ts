@@ -1,11 +1,7 @@
 // sd_notify client: sends datagrams to the Unix socket that systemd names in the environment of a Type=notify unit.
-// Node.js has no Unix datagram sockets, so this uses the C library, or the program systemd-notify without koffi.
+// Node.js has no Unix datagram sockets, so this uses the C library.
 
-import { nativeProblem, sendDatagram } from "./native.ts";
-import { runTool } from "./programs/run.ts";
-
-/** systemd-notify waits until systemd has read the message. */
-const PROGRAM_TIMEOUT_MS = 5_000;
+import { sendDatagram } from "./native.ts";
 
 export interface ServiceManager {
   /** systemd kills this process if no WATCHDOG=1 arrives for this long; undefined if it has no watchdog. */
@@ -24,17 +20,5 @@ export function takeServiceManager(env: NodeJS.ProcessEnv): ServiceManager | und
   if (path === undefined || !/^[/@]./.test(path)) return undefined;
   const isOurs = watched === undefined || watched === `${process.pid}`;
   const watchdogMs = isOurs && Number(limit) > 0 ? Number(limit) / 1000 : undefined;
-  const notify = nativeProblem() === undefined ? notifyNatively : notifyByProgram;
-  return { watchdogMs, notify: (lines) => notify(path, lines) };
-}
-
-async function notifyNatively(path: string, lines: readonly string[]): Promise<boolean> {
-  return sendDatagram(path, lines.join("\n")) === 0;
-}
-
-/** systemd-notify reports on behalf of its parent, which is this process. */
-export async function notifyByProgram(path: string, lines: readonly string[]): Promise<boolean> {
-  const options = { env: { NOTIFY_SOCKET: path }, timeoutMs: PROGRAM_TIMEOUT_MS };
-  const result = await runTool(["systemd-notify", ...lines], options).catch(() => undefined);
-  return result !== undefined;
+  return { watchdogMs, notify: async (lines) => sendDatagram(path, lines.join("\n")) === 0 };
 }

@@ -13,7 +13,7 @@ const BATCH = 500;
 /** A process with more open files below the path counts as a user, without a check of their devices. */
 const MAXIMUM_CHECKED_LINKS = 32;
 const CALLS_AT_A_TIME = 32;
-/** Without native calls, as in an exported agent, a status waits for the server of a share. */
+/** A file system may ask its server even for a cached status. */
 const STATUS_TIMEOUT_MS = 3_000;
 
 /** Runs a command over the paths in batches. Errors are expected, because processes exit meanwhile. */

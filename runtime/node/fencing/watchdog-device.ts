@@ -21,7 +21,7 @@ import { getSystemErrorName } from "node:util";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
-import { controlDevice, nativeProblem } from "../../os/native.ts";
+import { controlDevice } from "../../os/native.ts";
 import { bootId, processFacts } from "../../os/processes/find.ts";
 
 export interface WatchdogSettings {
@@ -159,8 +159,7 @@ function ipmiAction(): string {
 function ioctl(descriptor: number, request: number, value: Int32Array, device: string): void {
   const failure = controlDevice(descriptor, request, value);
   if (failure === 0) return;
-  const why = nativeProblem() ?? getSystemErrorName(-failure);
-  throw new SystoleError("watchdog", `${device} is not a watchdog device (${why}).`);
+  throw new SystoleError("watchdog", `${device} is not a watchdog device (${getSystemErrorName(-failure)}).`);
 }
 
 function problemOf(device: string, error: unknown): string {

@@ -6,11 +6,12 @@
 import { readlinkSync } from "node:fs";
 import { Socket } from "node:net";
 import { errorText } from "../errors.ts";
+import { useNativeModule } from "../native-module.ts";
 import { CHANNEL_DESCRIPTOR, openChannel } from "../processes/helper-channel.ts";
 import { callHere } from "./calls.ts";
 import { errorName } from "./error-names.ts";
-import { type FileRequest, FOR_SERVICES, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
-import { loadNativeCalls } from "./native-calls.ts";
+import { type FileRequest, FOR_SERVICES, type FromHelper, NATIVE_VARIABLE, PROTOCOL } from "./helper-protocol.ts";
+import { fileSystemCalls } from "./native-calls.ts";
 
 declare global {
   namespace NodeJS {
@@ -28,8 +29,10 @@ if (protocol !== PROTOCOL) process.exit(1);
 if (nodePid !== FOR_SERVICES) readlinkSync(`/proc/${nodePid}/fd/0`);
 process.title = "systole-files";
 
+const inherited = process.env[NATIVE_VARIABLE];
+if (inherited !== undefined) useNativeModule(Number(inherited));
 // Load the native calls before changing the user, who may be unable to read the installation.
-if (nodePid === FOR_SERVICES) loadNativeCalls();
+if (nodePid === FOR_SERVICES) fileSystemCalls();
 if (user !== undefined) {
   process.initgroups?.(user, Number(gid));
   process.setgid?.(Number(gid));

@@ -14,6 +14,8 @@ export const PROTOCOL = `6/${serialize(undefined).toString("hex")}`;
 
 /** In place of the node's pid: the helper makes the calls for services, and shares no descriptor with the node. */
 export const FOR_SERVICES = "services";
+/** An exported agent passes its native module to the helper as an open file. This variable has the descriptor. */
+export const NATIVE_VARIABLE = "SYSTOLE_NATIVE_DESCRIPTOR";
 
 export interface FileRequest {
   readonly id: number;

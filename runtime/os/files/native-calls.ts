@@ -1,14 +1,12 @@
-// The file system calls that Node.js lacks. They run in libuv's threads, like its own. Without koffi, each is replaced
-// by the nearest call of Node.js, if there is one.
+// The file system calls that Node.js lacks. They run in libuv's threads, like its own.
 //
-// Source: statx(2), utimensat(2), mknod(2), xattr(7), makedev(3).
+// Source: statx(2), utimensat(2), mknod(2), xattr(7).
 
 import { constants } from "node:fs";
-import * as fs from "node:fs/promises";
 import { getSystemErrorName } from "node:util";
 import type { FileType, InodeStatus } from "../../../sdk/mod.ts";
 import { tryOrUndefined } from "../best-effort.ts";
-import { loadKoffi } from "../native.ts";
+import { nativeCalls } from "../native-module.ts";
 
 // Linux: fcntl.h, stat.h.
 const AT_FDCWD = -100;
@@ -64,36 +62,29 @@ interface NativeCalls {
   readonly errno: () => number;
 }
 
-let native: NativeCalls | undefined;
-
-export function loadNativeCalls(): void {
-  const koffi = loadKoffi();
-  if ("problem" in koffi) return;
-
-  native = tryOrUndefined(() => {
-    const c = koffi.load(null);
-    return {
-      statx: c.func("int statx(int directory, const char *path, int flags, unsigned int mask, uint8_t *status)").async,
-      setTimes: c.func("int utimensat(int directory, const char *path, const long *times, int flags)").async,
-      listAttributes: c.func("long llistxattr(const uint8_t *path, uint8_t *names, size_t size)").async,
-      getAttribute: c.func("long lgetxattr(const uint8_t *path, const char *name, uint8_t *value, size_t size)").async,
-      setAttribute: c.func(
-        "int lsetxattr(const uint8_t *path, const char *name, const uint8_t *value, size_t size, int flags)",
-      ).async,
-      removeAttribute: c.func("int lremovexattr(const uint8_t *path, const char *name)").async,
-      mknod: tryOrUndefined(() => c.func("int mknod(const uint8_t *path, unsigned int mode, uint64_t device)").async),
-      errno: () => koffi.errno(),
-    };
-  });
-}
+export const fileSystemCalls = nativeCalls((koffi): NativeCalls => {
+  const c = koffi.load(null);
+  return {
+    statx: c.func("int statx(int directory, const char *path, int flags, unsigned int mask, uint8_t *status)").async,
+    setTimes: c.func("int utimensat(int directory, const char *path, const long *times, int flags)").async,
+    listAttributes: c.func("long llistxattr(const uint8_t *path, uint8_t *names, size_t size)").async,
+    getAttribute: c.func("long lgetxattr(const uint8_t *path, const char *name, uint8_t *value, size_t size)").async,
+    setAttribute: c.func(
+      "int lsetxattr(const uint8_t *path, const char *name, const uint8_t *value, size_t size, int flags)",
+    ).async,
+    removeAttribute: c.func("int lremovexattr(const uint8_t *path, const char *name)").async,
+    mknod: tryOrUndefined(() => c.func("int mknod(const uint8_t *path, unsigned int mode, uint64_t device)").async),
+    errno: () => koffi.errno(),
+  };
+});
 
 /** Rejects with the system's error. */
-function completion({ errno }: NativeCalls, start: (done: Done) => void): Promise<number> {
+function completion(start: (done: Done) => void): Promise<number> {
   return new Promise((resolve, reject) =>
     start((error, result) => {
       if (error) return reject(error);
       if (result >= 0) return resolve(result);
-      const number = -errno();
+      const number = -fileSystemCalls().errno();
       const code = getSystemErrorName(number);
       reject(Object.assign(new Error(code), { code, errno: number }));
     }),
@@ -122,41 +113,20 @@ function parseStatx(buffer: ArrayBuffer): InodeStatus {
   };
 }
 
-/** Formats a device number as MAJOR:MINOR, by the encoding of makedev(3). */
-export function majorMinor(number: bigint): string {
-  return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
-}
-
-async function statusByNode(path: string, followsLinks: boolean): Promise<InodeStatus> {
-  const stats = await (followsLinks ? fs.stat : fs.lstat)(path, { bigint: true });
-  return {
-    type: typeOf(Number(stats.mode)),
-    sizeBytes: Number(stats.size),
-    device: majorMinor(stats.dev),
-    inode: `${stats.ino}`,
-    specialDevice: majorMinor(stats.rdev),
-    modifiedAtMs: Number(stats.mtimeMs),
-    bornAtMs: Number(stats.birthtimeMs),
-  };
-}
-
 /** `isCached` accepts the kernel's cached attributes, so that the server of a network file system is not asked. */
 export async function inodeStatus(path: string, followsLinks: boolean, isCached: boolean): Promise<InodeStatus> {
-  const calls = native;
-  if (calls === undefined) return await statusByNode(path, followsLinks);
-
+  const calls = fileSystemCalls();
   const flags = AT_NO_AUTOMOUNT | (followsLinks ? 0 : AT_SYMLINK_NOFOLLOW) | (isCached ? AT_STATX_DONT_SYNC : 0);
   const buffer = new ArrayBuffer(STATX.bytes);
   const bytes = new Uint8Array(buffer);
-  await completion(calls, (done) => calls.statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_BTIME, bytes, done));
+  await completion((done) => calls.statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_BTIME, bytes, done));
   return parseStatx(bytes.buffer);
 }
 
 /** Sets the access time, and keeps the modification time. */
 export async function touch(path: string): Promise<void> {
-  const calls = native;
-  if (calls === undefined) return await fs.utimes(path, new Date(), (await fs.stat(path)).mtimeMs / 1_000);
-  await completion(calls, (done) => calls.setTimes(AT_FDCWD, path, [0, UTIME_NOW, 0, UTIME_OMIT], 0, done));
+  const calls = fileSystemCalls();
+  await completion((done) => calls.setTimes(AT_FDCWD, path, [0, UTIME_NOW, 0, UTIME_OMIT], 0, done));
 }
 
 function terminated(path: Buffer): Buffer {
@@ -165,18 +135,16 @@ function terminated(path: Buffer): Buffer {
 
 /** Creates a FIFO, a socket or a device file. */
 export async function createSpecialFile(path: Buffer, mode: number, device: number): Promise<void> {
-  const mknod = native?.mknod;
-  if (native === undefined || mknod === undefined) throw Object.assign(new Error("no mknod"), { code: "ENOSYS" });
-  await completion(native, (done) => mknod(terminated(path), mode, device, done));
+  const { mknod } = fileSystemCalls();
+  if (mknod === undefined) throw Object.assign(new Error("no mknod"), { code: "ENOSYS" });
+  await completion((done) => mknod(terminated(path), mode, device, done));
 }
 
 /** Copies the extended attributes, and with them the ACLs, as far as the user and the file systems allow. */
 export async function copyAttributes(from: Buffer, to: Buffer): Promise<void> {
-  const calls = native;
-  if (calls === undefined) return;
-
+  const calls = fileSystemCalls();
   const [source, target, buffer] = [terminated(from), terminated(to), Buffer.alloc(ATTRIBUTE_BYTES)];
-  const attempt = (start: (done: Done) => void) => completion(calls, start).catch(() => undefined);
+  const attempt = (start: (done: Done) => void) => completion(start).catch(() => undefined);
   // First remove the ACLs that the new file has inherited from its directory.
   for (const name of ["system.posix_acl_access", "system.posix_acl_default"])
     await attempt((done) => calls.removeAttribute(target, name, done));

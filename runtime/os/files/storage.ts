@@ -6,7 +6,6 @@
 import type { DataLocation } from "../../model/records/preflight/survey.ts";
 import { md5Hex } from "../md5.ts";
 import { innermost, type Mount } from "./mounts.ts";
-import { majorMinor } from "./native-calls.ts";
 import { fileCall } from "./resource-files.ts";
 
 type Storage = DataLocation["storage"];
@@ -67,7 +66,9 @@ export async function deviceNumber(path: string): Promise<string | undefined> {
   const facts = await fileCall("describe", path).catch(() => undefined);
   if (facts?.type !== "block-device") return undefined;
 
-  return majorMinor(BigInt(facts.details.rdev));
+  // The encoding of makedev(3).
+  const number = BigInt(facts.details.rdev);
+  return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
 }
 
 /**

@@ -6,16 +6,10 @@ import { closeSync } from "node:fs";
 import { Socket } from "node:net";
 import { getSystemErrorName } from "node:util";
 import { concurrencyLimit } from "../concurrency.ts";
-import { connectInThread, nativeProblem } from "../native.ts";
-import { isForeign } from "./resource-files.ts";
+import { connectInThread } from "../native.ts";
 
 /** One connection at a time, because each that hangs occupies one of libuv's threads. */
 const oneAtATime = concurrencyLimit(1);
-
-/** Whether `connectForeign` has to make this connection, and can. */
-export function isForeignSocket(path: string): boolean {
-  return isForeign(path) && nativeProblem() === undefined;
-}
 
 /** Rejects with the system's error or the signal's reason. Never settles while the file system hangs. */
 export function connectForeign(path: string, signal: AbortSignal): Promise<Socket> {

@@ -138,6 +138,20 @@ export function claimNode(stateDirectory?: string): number | undefined {
   return ownNode ?? undefined;
 }
 
+let disclaimed = false;
+
+/**
+ * Declares that this process is no node, as in an exported agent, which ends with each operation. It then marks nothing,
+ * so that a node which takes its services over gives them its own marks.
+ */
+export function disclaimNode(): void {
+  disclaimed = true;
+}
+
+export function isDisclaimed(): boolean {
+  return disclaimed;
+}
+
 /** Undefined in a process that has claimed none. */
 export function nodeNumber(): number | undefined {
   return ownNode ?? undefined;
@@ -178,7 +192,7 @@ const taken = new Set<Mark>();
 
 /** An unused mark for a new service. */
 export function newMark(): Mark | undefined {
-  const node = claimNode();
+  const node = disclaimed ? undefined : claimNode();
   if (node === undefined) return undefined;
   for (;;) {
     const mark = node * SERVICES + randomInt(1, SERVICES);

@@ -9,7 +9,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { succeeds } from "../best-effort.ts";
 import { createGroup, releaseGroup } from "./control-groups.ts";
-import { nodeNumber, registryDirectory } from "./marks.ts";
+import { isDisclaimed, nodeNumber, registryDirectory } from "./marks.ts";
 
 export interface Tracking {
   readonly token: string;
@@ -30,6 +30,9 @@ function recordOf(token: string): string {
 
 /** Runs an operation. What it leaves running stays in its group, which no later operation uses. */
 export async function asOperation<Result>(resource: string, run: () => Promise<Result>): Promise<Result> {
+  // Only a node looks for the programs of an interrupted operation.
+  if (isDisclaimed()) return await run();
+
   const operation: { tracking?: Tracking } = {};
   operations.set(resource, operation);
   try {

@@ -5,7 +5,7 @@
 
 import { constants } from "node:os";
 import { tryOrUndefined } from "../best-effort.ts";
-import { loadKoffi } from "../native.ts";
+import { type Koffi, nativeCalls } from "../native-module.ts";
 
 const SIGNAL = constants.signals.SIGVTALRM;
 const SIGEV_THREAD_ID = 4;
@@ -17,12 +17,11 @@ interface Calls {
   readonly remove: (timer: number) => number;
 }
 
-let calls: Calls | undefined;
+const timerCalls = nativeCalls((koffi) => tryOrUndefined(() => declareCalls(koffi)));
 
-function load(): Calls | undefined {
-  const koffi = loadKoffi();
+function declareCalls(koffi: Koffi): Calls | undefined {
   // The layout of struct sigevent depends on the size of a pointer.
-  if ("problem" in koffi || koffi.sizeof("void *") !== 8) return undefined;
+  if (koffi.sizeof("void *") !== 8) return undefined;
 
   // Before glibc 2.34, the timers are not in the C library itself.
   const c = koffi.load("librt.so.1");
@@ -41,7 +40,7 @@ function cpuClockOf(thread: number): number {
 
 /** Returns a function that frees the timer, or undefined if the thread keeps the kernel's slice. */
 export function limitTimeSlice(thread: number, sliceMs: number): (() => void) | undefined {
-  calls ??= tryOrUndefined(load);
+  const calls = timerCalls();
   const event = new Int32Array(SIGEVENT_WORDS);
   // struct sigevent: an unused value of two words, the signal, the kind of notification, and the thread.
   event.set([0, 0, SIGNAL, SIGEV_THREAD_ID, thread]);
@@ -50,5 +49,5 @@ export function limitTimeSlice(thread: number, sliceMs: number): (() => void) | 
 
   // struct itimerspec: the interval and the first expiry, each in seconds and nanoseconds.
   calls.set(timer[0], 0, [0, sliceMs * 1e6, 0, sliceMs * 1e6], null);
-  return () => calls?.remove(timer[0]);
+  return () => calls.remove(timer[0]);
 }

@@ -24,7 +24,7 @@ const TOKEN_LINK = new RegExp(`^/memfd:${FILE_PREFIX}(\\S+)`);
 
 type Descriptors = readonly ("ignore" | "pipe" | number)[];
 
-/** Calls `start` with the standard descriptors, and that of the token. Without native calls, there is none. */
+/** Calls `start` with the standard descriptors, and that of the token. */
 export function startWithToken<Started>(
   token: string | undefined,
   standard: Descriptors,

@@ -22,7 +22,7 @@ const PORT_OFFSET = 24;
 function isVacantIn(family: number, port: number): boolean {
   const calls = systemCalls();
   const socket = openNetlinkSocket(NETLINK_SOCK_DIAG);
-  if (calls === undefined || socket < 0) return false;
+  if (socket < 0) return false;
 
   const message = new Uint8Array(REQUEST_BYTES);
   const halves = new Uint16Array(message.buffer);

@@ -8,7 +8,8 @@ import { constants } from "node:os";
 import { getSystemErrorName } from "node:util";
 import { tryOrUndefined } from "../best-effort.ts";
 import { LONGEST_TIMER_MS } from "../deadline.ts";
-import { loadKoffi, zombieChild } from "../native.ts";
+import { zombieChild } from "../native.ts";
+import { type Koffi, nativeModule } from "../native-module.ts";
 import { trySignal } from "../processes/proc.ts";
 import { placesOf } from "./find-program.ts";
 import type { ForklessSpawn, SpawnedProcess, SpawnRequest } from "./spawn.ts";
@@ -34,7 +35,7 @@ const { EACCES, ENOENT, ENOEXEC, ENOTDIR } = constants.errno;
 type Calls = ReturnType<typeof declareCalls>;
 
 /** Throws if the C library lacks one: glibc has them all since 2.29. */
-function declareCalls(koffi: typeof import("koffi")) {
+function declareCalls(koffi: Koffi) {
   const library = koffi.load(null);
   const call = (signature: string): ((...args: unknown[]) => number) => library.func(`int ${signature}`);
   return {
@@ -207,10 +208,10 @@ function start(c: Calls, attributes: Buffer, request: SpawnRequest): Program | u
   return errorNumber === 0 ? new Program(pid[0], actions.pipes) : failedProgram(file, errorNumber);
 }
 
-/** For the main thread. Undefined without native calls. */
+/** For the main thread. Undefined if the C library is too old. */
 export function openPosixSpawn(): ForklessSpawn | undefined {
-  const koffi = loadKoffi();
-  const c = "problem" in koffi ? undefined : tryOrUndefined(() => declareCalls(koffi));
+  const koffi = nativeModule();
+  const c = tryOrUndefined(() => declareCalls(koffi));
   if (c === undefined) return undefined;
 
   // A new session, in which no signal is blocked or ignored.

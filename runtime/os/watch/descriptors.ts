@@ -1,10 +1,9 @@
-// Waits for descriptors that Node.js has no class for, in the event loop. Without koffi nothing is opened, and callers
-// fall back to polling.
+// Waits for descriptors that Node.js has no class for, in the event loop.
 //
 // Sources: pidfd_open(2), epoll(7), netlink(7), rtnetlink(7).
 
 import { constants } from "node:fs";
-import { loadKoffi } from "../native.ts";
+import { nativeCalls } from "../native-module.ts";
 import type { Cancel } from "./source.ts";
 
 /** The same number on all architectures. Its wrapper needs glibc 2.36. */
@@ -34,12 +33,7 @@ interface Calls {
   readonly poll: (descriptor: number, onReadable: () => void) => Cancel;
 }
 
-let loaded: { readonly calls: Calls | undefined } | undefined;
-
-function load(): Calls | undefined {
-  const koffi = loadKoffi();
-  if ("problem" in koffi) return undefined;
-
+export const systemCalls = nativeCalls((koffi): Calls => {
   const c = koffi.load(null);
   return {
     pidDescriptor: c.func("long syscall(long number, long pid, long flags)"),
@@ -59,12 +53,7 @@ function load(): Calls | undefined {
       return () => handle.close();
     },
   };
-}
-
-export function systemCalls(): Calls | undefined {
-  loaded ??= { calls: load() };
-  return loaded.calls;
-}
+});
 
 /** Polls a descriptor, and closes it when cancelled. */
 function pollAndClose(calls: Calls, descriptor: number, onReadable: () => void): Cancel {
@@ -82,8 +71,8 @@ function pollAndClose(calls: Calls, descriptor: number, onReadable: () => void):
  */
 export function watchExit(pid: number, onExit: () => void): Cancel | undefined {
   const calls = systemCalls();
-  const descriptor = calls?.pidDescriptor(SYS_PIDFD_OPEN, pid, 0) ?? -1;
-  if (calls === undefined || descriptor < 0) return undefined;
+  const descriptor = calls.pidDescriptor(SYS_PIDFD_OPEN, pid, 0);
+  if (descriptor < 0) return undefined;
 
   const cancel = pollAndClose(calls, descriptor, () => {
     cancel();
@@ -98,7 +87,7 @@ export function watchExit(pid: number, onExit: () => void): Cancel | undefined {
  */
 export function watchEdges(descriptor: number, onEdge: () => void): Cancel | undefined {
   const calls = systemCalls();
-  if (calls === undefined || descriptor < 0) return undefined;
+  if (descriptor < 0) return undefined;
 
   const event = new Uint32Array(EPOLL_EVENT_WORDS).fill(EPOLLIN_EDGE_TRIGGERED, 0, 1);
   const epoll = calls.epollCreate(CLOEXEC);
@@ -120,19 +109,19 @@ export function watchEdges(descriptor: number, onEdge: () => void): Cancel | und
 
 /** Negative on failure. */
 export function openForReading(path: string): number {
-  return systemCalls()?.open(path, constants.O_RDONLY | CLOEXEC) ?? -1;
+  return systemCalls().open(path, constants.O_RDONLY | CLOEXEC);
 }
 
 /** Non-blocking. Negative on failure. */
 export function openNetlinkSocket(protocol: number): number {
-  return systemCalls()?.socket(AF_NETLINK, SOCK_RAW | CLOEXEC | constants.O_NONBLOCK, protocol) ?? -1;
+  return systemCalls().socket(AF_NETLINK, SOCK_RAW | CLOEXEC | constants.O_NONBLOCK, protocol);
 }
 
 /** A non-blocking routing socket that is a member of these multicast groups. Negative on failure. */
 export function openRouteSocket(groups: number): number {
   const calls = systemCalls();
   const socket = openNetlinkSocket(NETLINK_ROUTE);
-  if (calls === undefined || socket < 0) return -1;
+  if (socket < 0) return -1;
 
   // struct sockaddr_nl, in the machine's byte order: family, padding, port, groups.
   const address = new Uint8Array(12);

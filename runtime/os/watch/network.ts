@@ -49,7 +49,7 @@ function hasCarrier(device: string): boolean {
   const calls = systemCalls();
   const socket = openRouteSocket(0);
   // If the kernel cannot be asked, assume a carrier: an unknown state is no reason to move a resource.
-  if (calls === undefined || socket < 0) return true;
+  if (socket < 0) return true;
 
   const message = new Uint8Array(HEADER_BYTES + 4 + NAME_BYTES);
   const halves = new Uint16Array(message.buffer);
@@ -105,7 +105,7 @@ export function networkOf(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): Netw
 function drain(socket: number): void {
   const calls = systemCalls();
   const byte = new Uint8Array(1);
-  for (let count = 0; calls !== undefined && count < MAX_DRAINED; count += 1) {
+  for (let count = 0; count < MAX_DRAINED; count += 1) {
     if (calls.receive(socket, byte, byte.length, 0) < 0 && calls.errno() !== constants.errno.ENOBUFS) return;
   }
 }

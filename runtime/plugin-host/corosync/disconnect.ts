@@ -2,7 +2,7 @@
 // from exiting.
 
 import { readdirSync } from "node:fs";
-import { loadKoffi } from "../../os/native.ts";
+import { nativeModule } from "../../os/native-module.ts";
 
 /** Names of the daemon's sockets: each service has one, in the abstract namespace. */
 const SERVICES: ReadonlySet<string> = new Set(["cpg", "quorum", "votequorum", "cmap"]);
@@ -14,9 +14,7 @@ const SHUT_RDWR = 2;
 
 /** Shuts down all connections to the daemon, including those that are still being established. */
 export function cutConnections(): void {
-  const koffi = loadKoffi();
-  if ("problem" in koffi) return;
-  const c = koffi.load(null);
+  const c = nativeModule().load(null);
   const peerName = c.func("int getpeername(int descriptor, void *address, uint32_t *length)");
   const shutdown = c.func("int shutdown(int descriptor, int how)");
   for (const descriptor of readdirSync("/proc/self/fd").map(Number)) {

@@ -2,7 +2,7 @@
 // quorum.h, votequorum.h and cmap.h.
 
 import { errorText } from "../../os/errors.ts";
-import { loadKoffi } from "../../os/native.ts";
+import { type Koffi, nativeCalls } from "../../os/native-module.ts";
 
 /** The cs_error_t values that callers distinguish. */
 export const RESULT = { ok: 1, tryAgain: 6, busy: 10, access: 11, exist: 14 } as const;
@@ -72,20 +72,10 @@ export interface Libraries {
   readonly watch: (descriptor: number, onReady: () => void) => () => void;
 }
 
-type Koffi = Exclude<ReturnType<typeof loadKoffi>, { readonly problem: string }>;
-
-let loaded: Libraries | { readonly problem: string } | undefined;
-
 /** Loads the libraries once per thread, or returns why they are unavailable. */
-export function corosyncLibraries(): Libraries | { readonly problem: string } {
-  loaded ??= load();
-  return loaded;
-}
+export const corosyncLibraries = nativeCalls(load);
 
-function load(): Libraries | { readonly problem: string } {
-  const koffi = loadKoffi();
-  if ("problem" in koffi)
-    return { problem: `Corosync cannot be used here: ${koffi.problem}. Install Systole with its optional packages.` };
+function load(koffi: Koffi): Libraries | { readonly problem: string } {
   try {
     return {
       group: bindGroup(koffi),

@@ -10,6 +10,7 @@ import { processOutput } from "../../os/terminal.ts";
 import type { InProcessContext } from "../../plugin-host/in-process.ts";
 import { createInstance, type InstanceDeps, inProcessContextOf, openLimits } from "../../plugin-host/in-process.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
+import { type EmbeddedNative, loadEmbeddedNative } from "../embedded-native.ts";
 import { type AgentAdapter, allOptions, genericAdapter } from "./adapter.ts";
 import { ADAPTERS } from "./adapters/all.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";
@@ -25,6 +26,7 @@ export interface Exported {
   readonly version: string;
   /** The bundle of the device, an ES module, in base64. */
   readonly device: string;
+  readonly native: EmbeddedNative | undefined;
 }
 
 const EXIT = { ok: 0, failed: 1, off: 2 } as const;
@@ -51,7 +53,7 @@ export async function runAgent(exported: Exported): Promise<never> {
 
 /** Returns the exit code. */
 async function perform(
-  { name, version }: Exported,
+  { name, version, native }: Exported,
   plugin: LoadedDevice["plugin"],
   manifest: Manifest,
   args: readonly string[],
@@ -67,7 +69,10 @@ async function perform(
   else if (WITHOUT_DEVICE.has(action)) {
     const canList = manifest.functions.includes("list");
     await print(metadataText({ name, summary: manifest.summary, options, canList }).trimEnd());
-  } else return await withDevice({ name, adapter, values, action }, plugin, manifest);
+  } else {
+    if (native !== undefined) loadEmbeddedNative(native);
+    return await withDevice({ name, adapter, values, action }, plugin, manifest);
+  }
   return EXIT.ok;
 }
 

@@ -6,10 +6,11 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { AgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { disclaimNode } from "../../os/processes/marks.ts";
 import { processOutput } from "../../os/terminal.ts";
 import { AgentCalls, openDaemons, openStateStore, runOperation } from "../../plugin-host/agent-operations.ts";
 import type { InstanceDeps } from "../../plugin-host/in-process.ts";
@@ -17,6 +18,7 @@ import { openLimits } from "../../plugin-host/in-process.ts";
 import { readParameters } from "../../plugin-host/manifests.ts";
 import { verbOf } from "../../services/executor/ocf.ts";
 import type { Operation } from "../../services/operation.ts";
+import { type EmbeddedNative, loadEmbeddedNative } from "../embedded-native.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
 import { clusterOfPacemaker } from "./cluster.ts";
 import { metadataText } from "./metadata.ts";
@@ -27,6 +29,7 @@ export interface Exported {
   readonly name: string;
   /** The bundle of the agent, an ES module, in base64. */
   readonly agent: string;
+  readonly native: EmbeddedNative | undefined;
 }
 
 const PARAMETER = "OCF_RESKEY_";
@@ -43,7 +46,8 @@ export async function runAgent(exported: Exported): Promise<never> {
     process.exit(await perform(exported, process.argv[2] ?? ""));
   } catch (error) {
     printExitReason(errorText(error));
-    process.exit(OCF_EXIT_CODES.generic);
+    const isNotInstalled = error instanceof AgentError && error.code === "not-installed";
+    process.exit(OCF_EXIT_CODES[isNotInstalled ? "not-installed" : "generic"]);
   }
 }
 
@@ -61,13 +65,16 @@ function printExitReason(reason: string): void {
   if (reason !== "") printLine(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}`);
 }
 
-async function perform({ name, agent }: Exported, wanted: string): Promise<number> {
+async function perform({ name, agent, native }: Exported, wanted: string): Promise<number> {
   const loaded = await loadAgent(name, agent);
   const action = ACTION_ALIASES.has(wanted) ? (wanted === "status" ? "monitor" : "reload-agent") : wanted;
   if (action === "meta-data") {
     await new Promise((resolve) => process.stdout.write(metadataText(loaded.manifest), resolve));
     return OCF.ok;
   }
+
+  disclaimNode();
+  if (native !== undefined) loadEmbeddedNative(native);
 
   const parameters = valuesOf(PARAMETER, (key) => !key.startsWith(META) && key !== "OCF_RESKEY_crm_feature_set");
   if (action === "validate-all") return validate(loaded, parameters);

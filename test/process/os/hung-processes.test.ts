@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { callHere } from "../../../runtime/os/files/calls.ts";
 import { isolateForeignFiles } from "../../../runtime/os/files/resource-files.ts";
-import { connectForeign, isForeignSocket } from "../../../runtime/os/files/unix-socket.ts";
+import { connectForeign } from "../../../runtime/os/files/unix-socket.ts";
 import { findProcesses } from "../../../runtime/os/processes/find.ts";
 import { readMemoryFile } from "../../../runtime/os/processes/memory-files.ts";
 import { findService } from "../../../runtime/os/processes/service-search.ts";
@@ -73,7 +73,6 @@ test("a connection to a socket on a foreign file system is made, refused, or han
   // Treat every path as foreign: on a file system that may hang.
   isolateForeignFiles({ mounts: { foreignMountOf: () => 1 }, callHelper: callHere });
   const { signal } = new AbortController();
-  assert.ok(isForeignSocket(directory));
 
   const socket = await connectForeign(join(directory, "socket"), signal);
   assert.equal(Buffer.concat(await socket.toArray()).toString(), "hello");

@@ -1,5 +1,4 @@
-// Tests that sd_notify messages arrive intact: at a path, in the abstract namespace, and through systemd-notify without
-// native calls.
+// Tests that sd_notify messages arrive intact: at a path, and in the abstract namespace.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -9,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
-import { notifyByProgram, takeServiceManager } from "../../../runtime/os/sd-notify.ts";
+import { takeServiceManager } from "../../../runtime/os/sd-notify.ts";
 import { requires } from "../../lab/requires.ts";
 
 /**
@@ -49,17 +48,6 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
     assert.equal(await manager?.notify(["READY=1", "STATUS=é"]), true);
     assert.equal(await received, "READY=1\nSTATUS=é");
   }
-});
-
-test("without native calls, systemd-notify sends the same message", {
-  skip: requires({ "systemd-notify": "systemd" }),
-}, async (t) => {
-  const path = newSocketPath(t);
-  const next = await receive(t, path);
-  const received = next();
-  const notified = notifyByProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
-  assert.equal(await received, "READY=1\nSTATUS=member, 1 of 1 nodes");
-  assert.equal(await notified, true);
 });
 
 test("the variables apply only to this process, and only if systemd expects notifications", () => {

@@ -5,6 +5,7 @@ import { SystoleError } from "../../../os/errors.ts";
 import { releaseVersion } from "../../../os/version.ts";
 import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
 import type { Manifest } from "../../../plugin-host/manifests.ts";
+import { nativeFor } from "../../../standalone/embedded-native.ts";
 import { genericAdapter } from "../../../standalone/fence-agent/adapter.ts";
 import { ADAPTERS } from "../../../standalone/fence-agent/adapters/all.ts";
 import { loadDevice } from "../../../standalone/fence-agent/device.ts";
@@ -31,7 +32,8 @@ export async function exportFence(
   const name = agentName(options.as, manifest);
 
   const about = `// ${name}: the fence device ${manifest.name} of Systole ${releaseVersion()}, ${digestOf(bytes)}. To change it, export it again.`;
-  const exported: Parameters<typeof runAgent>[0] = { name, version: releaseVersion(), device: bundle };
+  const native = nativeFor(manifest.permissions);
+  const exported: Parameters<typeof runAgent>[0] = { name, version: releaseVersion(), device: bundle, native };
   const script = await standaloneScript("fence-agent", exported);
   const file = writeProgram(directory, name, [about, script], options);
 

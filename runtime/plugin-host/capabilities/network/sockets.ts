@@ -6,7 +6,8 @@ import { connect as connectTls, type TLSSocket } from "node:tls";
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { TcpPeer, TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
-import { connectForeign, isForeignSocket } from "../../../os/files/unix-socket.ts";
+import { isForeign } from "../../../os/files/resource-files.ts";
+import { connectForeign } from "../../../os/files/unix-socket.ts";
 import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/paths.ts";
 import type { Grants, PathGrants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
@@ -67,7 +68,7 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
           { denied: true },
         );
       // A socket on a file system that may hang is connected outside this thread (os/files/unix-socket.ts).
-      return await (isForeignSocket(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
+      return await (isForeign(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
     }),
   );
 }

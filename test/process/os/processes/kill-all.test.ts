@@ -38,7 +38,7 @@ function isAlive(pid: number): boolean {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "systole-forced-end-"));
-const skip = claimNode(directory) === undefined ? "missing: Linux with the package koffi" : false;
+const skip = claimNode(directory) === undefined ? "missing: a hard limit on file locks that allows marks" : false;
 test.after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("processes of this and an earlier incarnation are killed, but none of another node", { skip }, async () => {

@@ -21,7 +21,7 @@ const STATE_DIRECTORY = `/lost-marks-${process.pid}`;
 const DAEMON = "ulimit -S -x hard; setsid env -i sleep 100 >/dev/null 2>&1 & echo $!";
 
 const earlierChild = spawn("sleep", ["300"], { stdio: "ignore" });
-const skip = claimNode(STATE_DIRECTORY) === undefined && "missing: Linux with the package koffi";
+const skip = claimNode(STATE_DIRECTORY) === undefined && "missing: a hard limit on file locks that allows marks";
 adoptOrphans();
 watchMarks();
 

@@ -11,7 +11,7 @@ import { TOKEN_NAME } from "../../../../runtime/os/processes/tokens.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
 const node = claimNode();
-const skip = node === undefined ? "missing: Linux with the package koffi" : false;
+const skip = node === undefined ? "missing: a hard limit on file locks that allows marks" : false;
 
 test("a node is found by the environment that it was started with", { skip }, () => {
   assert.equal(nodeOf(markOf("self") ?? 0), node);
