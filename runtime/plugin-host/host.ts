@@ -32,7 +32,6 @@ import type { AgentLog } from "./capabilities/agent-log.ts";
 import { ownAttribute } from "./capabilities/cluster.ts";
 import { type Daemons, openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
-import { warmFetch } from "./capabilities/network/fetch.ts";
 import { openStateStore, type StateStore } from "./capabilities/state.ts";
 import { describePlugin } from "./catalogue/describe.ts";
 import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
@@ -60,10 +59,6 @@ import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
-/**
- * Delay before the HTTP client is preloaded. Loading blocks the main thread, so it waits until the node has started.
- */
-const WARM_AFTER_MS = 10_000;
 /** How long `close` waits for daemons that are to be stopped. */
 const STOP_DAEMONS_MS = 15_000;
 
@@ -77,19 +72,6 @@ function reportProblems(found: readonly FoundPlugin[], onEvent: PluginHostOption
     if (problem !== undefined)
       onEvent({ kind: "plugin", code: problem.code, text: problem.message, severity: "error" });
   }
-}
-
-let isWarming = false;
-
-/**
- * Schedules the preloading of the HTTP client, once. The client costs memory, so call this only if a plugin may need
- * it.
- */
-function warmSoon(log: PluginHostOptions["log"]): void {
-  if (isWarming) return;
-  isWarming = true;
-  const fail = (error: unknown): void => log({ level: "error", text: `ctx.fetch is not available: ${String(error)}` });
-  setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
 /**
@@ -127,7 +109,6 @@ export function openInstanceDeps(
     onAttribute,
     ...given({ cluster, readSecret, storedSecrets, bootMemory, replaceRecord, onRecheck, onDiagnosis }),
     limits: openLimits(onEvent),
-    onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
   };
   return { deps, daemons };

@@ -1,135 +1,123 @@
 // `ctx.fetch`: one HTTP request with a bounded, buffered response. Redirects are not followed, so that each URL is
 // checked. Connections are not reused, because the server may have changed by the next monitor.
 
-import { type LookupFunction, Socket } from "node:net";
+import type { IncomingMessage } from "node:http";
+import { isIP, type Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
-import { TLSSocket } from "node:tls";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import { proxyRequest, proxyUrl } from "../../../../sdk/grants/requests.ts";
 import type { FetchOptions, FetchResult, TlsOptions } from "../../../../sdk/mod.ts";
-import { given } from "../../../kernel/objects.ts";
 import { unlessAborted, withDeadline } from "../../../os/deadline.ts";
+import { systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
-import { grantsForUrl, resolveGranted } from "./names.ts";
+import { headerPairs, portOf, type RequestHead, startRequest } from "./http.ts";
+import { grantsForUrl } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { openTunnel } from "./proxy.ts";
-import { legacyFailure, pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
+import { dialAnyAddress, handshake } from "./sockets.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
 /** The timeout of a request without `timeoutMs`. The operation's own timeout usually ends a request first. */
 const DEFAULT_TIMEOUT_MS = 30_000;
-const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
+/** For the connection with its TLS handshake. It leaves a fence the time to try another device. */
+const CONNECT_TIMEOUT_MS = 10_000;
 
-type Http = typeof import("./http.ts");
-type Dispatcher = InstanceType<Http["Agent"]>;
+/** The header fields that would change the framing or the protocol. */
+const REFUSED_FIELDS = ["transfer-encoding", "keep-alive", "upgrade", "expect"];
+const SET_BY_HOST = ["host", "connection", "content-length"];
+const METHODS_WITHOUT_BODY = ["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"];
 
-const AGENT_OPTIONS = { pipelining: 0, maxHeaderSize: 64 * 1024 };
+/** The system codes of `ctx.fetch` for the errors of node:http. Stored plugins know them by these names. */
+const SYSTEM_CODES: Readonly<Record<string, string>> = {
+  ERR_INVALID_CHAR: "UND_ERR_INVALID_ARG",
+  ERR_INVALID_HTTP_TOKEN: "UND_ERR_INVALID_ARG",
+  HPE_HEADER_OVERFLOW: "UND_ERR_HEADERS_OVERFLOW",
+};
 
-let http: Promise<Http> | undefined;
-/** The dispatcher that all direct requests to IP addresses without TLS share. */
-let plain: Dispatcher | undefined;
-
-/** Loads undici, which takes longer than a request. The host calls this ahead of the first request. */
-export async function warmFetch(): Promise<Http> {
-  http ??= import("./http.ts");
-  const loaded = await http;
-  plain ??= new loaded.Agent(AGENT_OPTIONS);
-  return loaded;
+function codedError(code: string, cause?: unknown): Error {
+  return Object.assign(new Error(code, { cause }), { code });
 }
 
-function plainHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): Record<string, string> {
-  const result: Record<string, string> = {};
-  for (const [name, value] of Object.entries(headers)) {
-    if (value !== undefined) result[name.toLowerCase()] = Array.isArray(value) ? value.join(", ") : value;
-  }
-  return result;
+function translated(error: unknown): unknown {
+  // node:http reports an orderly but early close as a reset, too. Only a real reset names its system call.
+  const isClosed = systemCode(error) === "ECONNRESET" && error instanceof Error && !("syscall" in error);
+  const code = isClosed ? "UND_ERR_SOCKET" : SYSTEM_CODES[systemCode(error)];
+  return code === undefined ? error : codedError(code, error);
 }
 
-function portOf({ port, protocol }: URL): number {
-  return port === "" ? (DEFAULT_PORTS[protocol] ?? 0) : Number(port);
+function requestHead(url: URL, { method: written = "GET", headers = {}, body = "" }: FetchOptions) {
+  const method = written.toUpperCase();
+  const pairs = Object.entries(headers);
+  const named = (...names: string[]) => pairs.filter(([name]) => names.includes(name.toLowerCase()));
+  if (method === "CONNECT" || named(...REFUSED_FIELDS).length > 0 || named("host").length > 1)
+    throw codedError("UND_ERR_INVALID_ARG");
+
+  const length = Buffer.byteLength(body);
+  if (length > 0 && named("content-length").some(([, value]) => Number(value) !== length))
+    throw codedError("UND_ERR_REQ_CONTENT_LENGTH_MISMATCH");
+
+  const host = named("host")[0]?.[1] ?? url.host;
+  const others = pairs.filter(([name]) => !SET_BY_HOST.includes(name.toLowerCase()));
+  const fields = ["host", host, "connection", "close", ...others.flat()];
+  if (length > 0 || !METHODS_WITHOUT_BODY.includes(method)) fields.push("content-length", `${length}`);
+  return { method, path: url.pathname + url.search, fields, host };
 }
 
-/**
- * A dispatcher for one request. It connects to the checked address or uses the tunnel, and applies the TLS options.
- * `grants`: from `grantsForUrl`.
- */
-function createAgent(
-  { Agent, buildConnector }: Http,
-  url: URL,
-  tls: TlsOptions | undefined,
-  grants: Grants,
-  tunnel?: Socket,
-): Dispatcher {
-  const lookup: LookupFunction = (hostname, options, done) => {
-    resolveGranted(hostname, portOf(url), grants).then(
-      (found) => {
-        const [first] = found;
-        if (options.all === true) done(null, [...found]);
-        else done(null, first?.address ?? "", first?.family);
-      },
-      (error: Error) => done(error, ""),
-    );
+interface Peer {
+  readonly url: URL;
+  /** What the certificate must name, unless `tls` says otherwise. */
+  readonly name: string;
+  readonly tls: TlsOptions;
+  /** From `grantsForUrl`. */
+  readonly grants: Grants;
+}
+
+/** Connects to the checked address, or uses the tunnel. The connection is closed when `ended` aborts. */
+function connectTo({ url, name, tls, grants }: Peer, ended: AbortSignal, tunnel?: Socket): Promise<Socket> {
+  const connect = async (signal: AbortSignal): Promise<Socket> => {
+    try {
+      const plain = tunnel ?? addAbortSignal(ended, await dialAnyAddress(grants, url.hostname, portOf(url), signal));
+      if (url.protocol === "http:") return plain;
+      return await handshake(grants, plain, name, { ...tls, alpn: ["http/1.1"] }, signal, url.host);
+    } catch (error) {
+      throw signal.aborted ? codedError("UND_ERR_CONNECT_TIMEOUT") : error;
+    }
   };
+  return withDeadline(CONNECT_TIMEOUT_MS, connect, ended);
+}
 
-  const connect = buildConnector({ ...(url.protocol === "https:" && tlsConnection(grants, tls)), lookup });
-  let isTunnelUsed = false;
-  return new Agent({
-    ...AGENT_OPTIONS,
-    connect(options, done) {
-      // undici connects again if a socket closes before the request is sent. With the same tunnel, that would never
-      // end.
-      if (isTunnelUsed) return queueMicrotask(() => done(new Error("the proxy closed the tunnel"), null));
-      isTunnelUsed = tunnel !== undefined;
-      if (tunnel !== undefined && url.protocol === "http:") return queueMicrotask(() => done(null, tunnel));
+/** `host`: the value of the Host header. A name there selects the certificate, too. */
+async function openConnection(url: URL, host: string, options: FetchOptions, grants: Grants, ended: AbortSignal) {
+  const { tls = {}, proxy } = options;
+  const virtualHost = normalizeHost(new URL(`http://${host}`).hostname);
+  const name = isIP(virtualHost) === 0 ? virtualHost : url.hostname;
+  const target = { url, name, tls, grants: grantsForUrl(grants, url) };
+  if (proxy === undefined) return await connectTo(target, ended);
 
-      const overrides = given({ servername: serverNameIndication(tls?.serverName), httpSocket: tunnel });
-      connect({ ...options, ...overrides }, (...[error, socket]) => {
-        if (!(socket instanceof Socket)) {
-          done(legacyFailure(url.host, error, tls) ?? error ?? new Error("no connection"), null);
-          return;
-        }
-        const failure = socket instanceof TLSSocket ? pinFailure(socket, tls, url.host) : undefined;
-        if (failure === undefined) {
-          done(null, socket);
-          return;
-        }
-        socket.destroy();
-        done(failure, null);
-      });
-    },
+  const server = proxyUrl(proxy);
+  const peer = { url: server, name: server.hostname, tls: {}, grants: grantsForUrl(grants, server, proxyRequest) };
+  const tunnel = await openTunnel(connectTo(peer, ended), server, `${url.hostname}:${portOf(url)}`);
+  return await connectTo(target, ended, tunnel);
+}
+
+async function exchange(socket: Socket, head: RequestHead, body: string, address: string): Promise<FetchResult> {
+  const request = await startRequest(socket, head);
+  return await new Promise((resolve, reject) => {
+    let incoming: IncomingMessage | undefined;
+    request.once("response", (response) => {
+      incoming = response;
+      wholeResponse(response, address).then(resolve, reject);
+    });
+    request.on("error", (error) => {
+      // Some devices end a response that has no length with a reset.
+      const isEnd = incoming !== undefined && (incoming.complete || systemCode(error) === "ECONNRESET");
+      if (!isEnd) reject(error);
+    });
+    request.once("close", () => (incoming === undefined ? reject(codedError("UND_ERR_SOCKET")) : undefined));
+    request.end(Buffer.from(body));
   });
-}
-
-function isAddress(url: URL): boolean {
-  return url.hostname.startsWith("[") || /^[\d.]+$/.test(url.hostname);
-}
-
-/** The dispatcher for a request. All that is opened for it is closed when `ended` aborts. */
-async function dispatcherFor(
-  loaded: Http,
-  url: URL,
-  { tls, proxy }: FetchOptions,
-  grants: Grants,
-  ended: AbortSignal,
-): Promise<Dispatcher | undefined> {
-  if (proxy === undefined && url.protocol === "http:" && isAddress(url)) return plain;
-
-  const untilEnd = (agent: Dispatcher): Dispatcher => {
-    ended.addEventListener("abort", () => void agent.destroy().catch(() => undefined));
-    return agent;
-  };
-
-  let tunnel: Socket | undefined;
-  if (proxy !== undefined) {
-    const server = proxyUrl(proxy);
-    // undici would expect the name in the Host header, which is the target's.
-    const serverName = normalizeHost(server.hostname);
-    const agent = untilEnd(createAgent(loaded, server, { serverName }, grantsForUrl(grants, server, proxyRequest)));
-    tunnel = addAbortSignal(ended, await openTunnel(agent, server, `${url.hostname}:${portOf(url)}`));
-  }
-  return untilEnd(createAgent(loaded, url, tls, grantsForUrl(grants, url), tunnel));
 }
 
 /**
@@ -142,30 +130,22 @@ export async function fetchBuffered(
   signal: AbortSignal,
   grants: Grants,
 ): Promise<FetchResult> {
-  const loaded = await warmFetch();
   const url = new URL(address);
   const route = options.proxy === undefined ? "" : ` through the proxy ${proxyUrl(options.proxy).origin}`;
   const ending = new AbortController();
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
 
+  const send = async (): Promise<FetchResult> => {
+    const head = requestHead(url, options);
+    const socket = await openConnection(url, head.host, options, grants, ending.signal);
+    return await exchange(addAbortSignal(ending.signal, socket), head, options.body ?? "", address).catch(
+      (error: unknown) => Promise.reject(translated(error)),
+    );
+  };
+
   const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
     try {
-      const dispatcher = await unlessAborted(dispatcherFor(loaded, url, options, grants, ending.signal), limited);
-      const request = loaded.request(url, {
-        method: options.method ?? "GET",
-        headers: { ...options.headers },
-        body: options.body ?? null,
-        signal: limited,
-        ...given({ dispatcher }),
-      });
-      // undici ignores the signal while it connects, as to a server whose queue is full.
-      const response = await unlessAborted(request, limited);
-      return {
-        status: response.statusCode,
-        statusText: response.statusText,
-        headers: plainHeaders(response.headers),
-        text: await wholeText(response.body, address),
-      };
+      return await unlessAborted(send(), limited);
     } catch (error) {
       if (signal.aborted) throw signal.reason;
       if (error instanceof AgentError || error instanceof PluginError) throw error;
@@ -184,10 +164,10 @@ export async function fetchBuffered(
   }
 }
 
-async function wholeText(body: AsyncIterable<unknown>, address: string): Promise<string> {
+async function wholeResponse(response: IncomingMessage, address: string): Promise<FetchResult> {
   const chunks: Buffer[] = [];
   let size = 0;
-  for await (const chunk of body) {
+  for await (const chunk of response) {
     if (!(chunk instanceof Uint8Array)) continue;
     size += chunk.length;
     if (size > BODY_LIMIT_BYTES)
@@ -196,5 +176,14 @@ async function wholeText(body: AsyncIterable<unknown>, address: string): Promise
       });
     chunks.push(Buffer.from(chunk));
   }
-  return Buffer.concat(chunks).toString("utf8");
+
+  const headers = new Map<string, string>();
+  for (const [name, value] of headerPairs(response))
+    headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value);
+  return {
+    status: response.statusCode ?? 0,
+    statusText: Buffer.from(response.statusMessage ?? "", "latin1").toString(),
+    headers: Object.fromEntries(headers),
+    text: Buffer.concat(chunks).toString(),
+  };
 }

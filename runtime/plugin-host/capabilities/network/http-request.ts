@@ -1,17 +1,13 @@
 // One HTTP/1.1 request with streamed bodies, on a connection of its own. The host frames the message itself: a plugin
 // cannot append a second request to a body, nor turn the connection into a raw socket, and so reach what its URL grant
 // does not cover.
-//
-// It uses node:http, since undici's parser asserts when a server closes the connection while a slow reader has paused
-// the response.
 
-import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
+import type { ClientRequest, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { httpRequests, httpUrl } from "../../../../sdk/grants/requests.ts";
 import {
   AgentError,
-  type HeaderPairs,
   type HttpDetails,
   type HttpRequestOptions,
   type HttpResponse,
@@ -21,12 +17,12 @@ import { given } from "../../../kernel/objects.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { PathGrants } from "../grants.ts";
 import { StreamReader } from "../stream-reader.ts";
+import { headerPairs, portOf, startRequest } from "./http.ts";
 import { grantsForUrl } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { dialTcp, dialUnix, handshake } from "./sockets.ts";
 import { tlsSession } from "./tls.ts";
 
-const MAXIMUM_HEADER_BYTES = 64 * 1024;
 /** The header fields about the connection and the framing, which only the host sets. */
 const SET_BY_HOST = new Set(["host", "connection", "keep-alive", "content-length", "transfer-encoding", "expect"]);
 const METHODS_WITH_BODY = new Set(["POST", "PUT", "PATCH"]);
@@ -66,7 +62,7 @@ async function connectTo(
   signal: AbortSignal,
 ): Promise<Socket> {
   const isSecure = url.protocol === "https:";
-  const port = url.port === "" ? (isSecure ? 443 : 80) : Number(url.port);
+  const port = portOf(url);
   const socket = await (socketPath === undefined
     ? dialTcp(grantsForUrl(grants, url), { host: url.hostname, port, ...given({ localAddress, family }) }, signal)
     : dialUnix(grants, socketPath, signal));
@@ -99,12 +95,6 @@ async function sendBody(
   if (request.destroyed) return;
   if (sentBytes < (lengthBytes ?? 0)) throw invalid(url, "its body is shorter than Content-Length");
   request.end();
-}
-
-function headerPairs({ rawHeaders }: IncomingMessage): HeaderPairs {
-  return rawHeaders.flatMap((name, at) =>
-    at % 2 === 0 ? [[name.toLowerCase(), rawHeaders[at + 1] ?? ""] as const] : [],
-  );
 }
 
 function detailsOf({ httpVersion, rawHeaders, socket }: IncomingMessage, tls: TlsOptions): HttpDetails {
@@ -168,23 +158,14 @@ function exchange(
     };
 
     const send = async (): Promise<void> => {
-      const connected = await connectTo(grants, url, options, closing.signal);
-      socket = connected;
-      if (closing.signal.aborted) return disconnect();
-
-      const path = url.pathname + url.search;
-      request = startRequest({
-        method,
-        path,
-        headers: fields,
-        maxHeaderSize: MAXIMUM_HEADER_BYTES,
-        createConnection: () => connected,
-      });
-
+      socket = await connectTo(grants, url, options, closing.signal);
+      request = await startRequest(socket, { method, path: url.pathname + url.search, fields });
       request.once("response", onResponse);
       // A complete response stays readable. Node would take one without a length for complete after a reset, too.
       request.on("error", (error) => (incoming?.complete === true ? undefined : fail(error)));
       request.once("close", () => (incoming !== undefined ? undefined : fail(new Error("it closed the connection"))));
+      if (closing.signal.aborted) return disconnect();
+
       await sendBody(request, url, options.body, lengthBytes);
     };
 

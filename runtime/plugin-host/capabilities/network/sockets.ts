@@ -1,7 +1,7 @@
 // Opens the stream sockets of plugins: TCP to a granted peer, a granted Unix socket, and TLS on top of either.
 
 import { once } from "node:events";
-import { connect, type NetConnectOpts, type Socket } from "node:net";
+import { connect, type LookupFunction, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { TcpPeer, TlsOptions } from "../../../../sdk/mod.ts";
@@ -55,6 +55,17 @@ export async function dialTcp(
   throw failure ?? new AgentError("generic", `The name ${host} has no address.`, { systemCode: "ENOTFOUND" });
 }
 
+/** Like `dialTcp`, but goes on to the next address if one is slow to answer. */
+export function dialAnyAddress(grants: Grants, host: string, port: number, signal: AbortSignal): Promise<Socket> {
+  const lookup: LookupFunction = (name, _, done) => {
+    resolveGranted(name, port, grants).then(
+      (found) => done(null, [...found]),
+      (error: Error) => done(error, ""),
+    );
+  };
+  return dial({ host: host.replace(/^\[|\]$/g, ""), port, noDelay: true, autoSelectFamily: true, lookup }, signal);
+}
+
 /** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */
 export async function dialUnix(grants: PathGrants, path: string, signal: AbortSignal): Promise<Socket> {
   // `true`: the socket may be a link that the permission names, such as one below /var/run.
@@ -75,6 +86,7 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
 
 /**
  * The client's TLS handshake on an open socket, which is destroyed if it fails. `host`: what the certificate must name.
+ * `shown`: the peer, for messages.
  */
 export async function handshake(
   grants: Grants,
@@ -82,6 +94,7 @@ export async function handshake(
   host: string,
   tls: TlsOptions,
   signal: AbortSignal,
+  shown = host,
 ): Promise<TLSSocket> {
   try {
     const bare = host.replace(/^\[|\]$/g, "");
@@ -94,12 +107,12 @@ export async function handshake(
     socket.once("close", () => plain.destroy());
     await established(socket, "secureConnect", signal);
 
-    const failure = pinFailure(socket, tls, host);
+    const failure = pinFailure(socket, tls, shown);
     if (failure === undefined) return socket;
     socket.destroy();
     throw failure;
   } catch (error) {
     plain.destroy();
-    throw legacyFailure(host, error, tls) ?? error;
+    throw legacyFailure(shown, error, tls) ?? error;
   }
 }

@@ -17,7 +17,7 @@ import { errorText, systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 import { TrustStore } from "./trust-store.ts";
 
-/** The TLS options of a connection without its socket options, which differ between Node.js and undici. */
+/** The TLS options of a connection without its socket options. */
 type HandshakeOptions = Omit<ConnectionOptions, "host" | "port" | "path" | "timeout" | "lookup" | "socket">;
 
 /** What `legacy` stands for. Level 0 admits SHA-1 signatures, which TLS before 1.2 needs, and small keys. */

@@ -2,9 +2,10 @@
 // request that it has got.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
-import type { AddressInfo } from "node:net";
-import { after, before, test } from "node:test";
+import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
+import { after, before, type TestContext, test } from "node:test";
 import { fetchBuffered } from "../../../../../runtime/plugin-host/capabilities/network/fetch.ts";
 
 const never = new AbortController().signal;
@@ -72,4 +73,40 @@ test("unreachable, timed out, too large, aborted: each has its own error", async
   const pending = fetchBuffered(`${base}/silent`, {}, controller.signal, everything);
   setImmediate(() => controller.abort(new Error("enough")));
   await assert.rejects(pending, { message: "enough" });
+});
+
+/** A server that calls `answer` at the first bytes of a request. Returns its URL. */
+async function scripted(t: TestContext, answer: (socket: Socket, request: string) => void): Promise<string> {
+  const tcp = createTcpServer((socket) => {
+    socket.on("error", () => undefined).once("data", (bytes) => answer(socket, String(bytes)));
+  });
+  await once(tcp.listen(0, "127.0.0.1"), "listening");
+  t.after(() => tcp.close());
+  const address = tcp.address();
+  assert.ok(address !== null && typeof address === "object");
+  return `http://127.0.0.1:${address.port}/`;
+}
+
+test("the host frames the request, and sends the plugin's fields as they are written", async (t) => {
+  const url = await scripted(t, (socket, request) => socket.end(`HTTP/1.0 200 OK\r\nA: 1\r\na: 2\r\n\r\n${request}`));
+  const options = { method: "POST", headers: { "X-Login": "me", Host: "bmc", Connection: "keep-alive" } };
+  const { headers, text } = await fetchBuffered(url, options, never, everything);
+  assert.equal(text, "POST / HTTP/1.1\r\nhost: bmc\r\nconnection: close\r\nX-Login: me\r\ncontent-length: 0\r\n\r\n");
+  assert.deepEqual(headers, { a: "1, 2" });
+
+  for (const refused of [{ "Transfer-Encoding": "chunked" }, { Upgrade: "h2c" }, { a: "b\r\nc: d" }])
+    await assert.rejects(fetchBuffered(url, { headers: refused }, never, everything), {
+      code: "generic",
+      systemCode: "UND_ERR_INVALID_ARG",
+    });
+});
+
+test("a close, a reset and a cut response have the system codes that stored plugins know", async (t) => {
+  const cases: readonly (readonly [(socket: Socket) => void, string])[] = [
+    [(socket) => socket.end(), "UND_ERR_SOCKET"],
+    [(socket) => socket.resetAndDestroy(), "ECONNRESET"],
+    [(socket) => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nof"), "UND_ERR_SOCKET"],
+  ];
+  for (const [answer, systemCode] of cases)
+    await assert.rejects(fetchBuffered(await scripted(t, answer), {}, never, everything), { systemCode });
 });
