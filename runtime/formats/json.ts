@@ -1,55 +1,74 @@
-// Parses hand-written JSON files, including UTF-16 and byte order marks, with errors that give line, column and cause.
+// Parses hand-written JSON files, with errors that give the line and the column.
 
-import { parse } from "@humanwhocodes/momoa";
 import { readText, TextError } from "./text.ts";
 
 export class JsonError extends Error {
   override readonly name = "JsonError";
 }
 
-interface Place {
-  readonly line: number;
-  readonly column: number;
-  readonly offset: number;
-}
+/** This message of JSON.parse has no position. It quotes the text instead, which may hold a secret. */
+const UNEXPECTED_TOKEN = "Unexpected token";
 
-function isPlace(error: unknown): error is Place {
-  return typeof error === "object" && error !== null && "line" in error && "column" in error && "offset" in error;
-}
-
-/** Locates the syntax error, which JSON.parse does not always do. */
-function locateError(text: string): Place | undefined {
+function errorIn(text: string): string {
   try {
-    parse(text);
-    return undefined;
+    JSON.parse(text);
+    return "";
   } catch (error) {
-    return isPlace(error) ? error : undefined;
+    return error instanceof Error ? error.message : String(error);
   }
 }
 
-/** Guesses the mistake from the offending character. */
-function cause(text: string, offset: number): string {
-  const here = text.charAt(offset);
-  const before = text.slice(0, offset).trimEnd().at(-1) ?? "";
-  if (text.slice(offset + 1).trim() === "" && !/[}\]]/.test(here)) return "the text ends too early";
-  if (here === "/" || here === "#") return "JSON has no comments";
-  if (here === "'") return "strings need double quotes";
-  if (/[}\]]/.test(here) && before === ",") return "there is an extra comma before it";
-  if (here === '"' && /[\w"}\]]/.test(before)) return "a comma is missing before it";
-  if (/[A-Za-z_]/.test(here)) return "keys and strings need double quotes";
-  return `${JSON.stringify(here)} does not belong here`;
+/** Finds the token by bisection: it ends the shortest beginning of the text that has this error. */
+function offsetOfUnexpectedToken(text: string): number {
+  let [good, bad] = [0, text.length];
+  while (bad - good > 1) {
+    const middle = (good + bad) >> 1;
+    if (errorIn(text.slice(0, middle)).startsWith(UNEXPECTED_TOKEN)) bad = middle;
+    else good = middle;
+  }
+  return good;
 }
 
-/** @throws JsonError with line and column */
+function describeError(text: string): string {
+  const message = errorIn(text);
+  const [, stated = message, position = text.length] = /^(.*?)(?: in JSON)? at position (\d+)/.exec(message) ?? [];
+  const isToken = message.startsWith(UNEXPECTED_TOKEN);
+  const lines = text.slice(0, isToken ? offsetOfUnexpectedToken(text) : Number(position)).split("\n");
+  return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}: ${isToken ? UNEXPECTED_TOKEN : stated}`;
+}
+
+/** @throws JsonError with line and column, and without any part of the text */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
-  } catch (error) {
-    if (text.trim() === "") throw new JsonError("it is empty");
-    const place = locateError(text);
-    if (place === undefined) throw new JsonError(error instanceof Error ? error.message : String(error));
-    throw new JsonError(`line ${place.line}, column ${place.column}: ${cause(text, place.offset)}`);
+  } catch {
+    throw new JsonError(text.trim() === "" ? "it is empty" : describeError(text));
   }
+}
+
+/** Also accepts comments and trailing commas. They are blanked, which keeps the positions of errors. */
+export function parseJsonWithComments(text: string): unknown {
+  const blanked = (token: string): string => (token.startsWith('"') ? token : token.replace(/./g, " "));
+  const withoutComments = text.replace(/"(?:[^"\\]|\\.)*"?|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g, blanked);
+  return parseJson(withoutComments.replace(/"(?:[^"\\]|\\.)*"?|,(?=\s*[}\]])/g, blanked));
+}
+
+/** The members of the object in a valid JSON text, with the offsets of their values. */
+export function memberRanges(text: string): { key: unknown; start: number; end: number }[] {
+  const members: { key: unknown; start: number; end: number }[] = [];
+  let depth = 0;
+  let [beforeLast, last] = ["", ""];
+  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]|\\.)*"|[\w.+-]+|\S/g)) {
+    if (depth === 1 && last === ":") members.push({ key: JSON.parse(beforeLast), start: index, end: index });
+    const member = members.at(-1);
+    const isInValue = depth > 1 || last === ":";
+    if (member !== undefined && isInValue) member.end = index + token.length;
+
+    if (token === "{" || token === "[") depth += 1;
+    if (token === "}" || token === "]") depth -= 1;
+    [beforeLast, last] = [last, token];
+  }
+  return members;
 }
 
 /** @throws JsonError for invalid JSON or an invalid encoding */

@@ -1,14 +1,13 @@
-// Decodes text files: plain or compressed with gzip or bzip2, in UTF-8, UTF-16 or the encoding that XML declares, with
-// or without a byte order mark.
+// Decodes text files: UTF-8 with or without a byte order mark, plain or compressed with gzip or bzip2.
 
-import { TextDecoder } from "node:util";
+import { isUtf8 } from "node:buffer";
 import { gunzipSync } from "node:zlib";
 import bunzip from "seek-bzip";
 
 /** Twice the limit of a CIB, which leaves room for indentation and comments. */
 export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
-export type TextErrorCode = "packed-unreadable" | "unknown-encoding" | "not-utf8" | "too-large";
+export type TextErrorCode = "packed-unreadable" | "not-utf8" | "too-large";
 
 /** The message is a clause with a remedy, to follow the file's name. */
 export class TextError extends Error {
@@ -30,23 +29,6 @@ const COMPRESSION_FORMATS = [
   { begins: [0x42, 0x5a, 0x68], unpack: decompressBzip2 },
 ] as const;
 
-/** Unsupported formats, with the command that decompresses each. */
-const UNSUPPORTED_FORMATS = [
-  { begins: [0xfd, 0x37, 0x7a, 0x58, 0x5a], program: "xz -dk" },
-  { begins: [0x28, 0xb5, 0x2f, 0xfd], program: "zstd -dk" },
-  { begins: [0x50, 0x4b, 0x03, 0x04], program: "unzip" },
-] as const;
-
-/** UTF-16 signatures: a byte order mark, or a two-byte "<". */
-const ENCODINGS = [
-  { begins: [0xff, 0xfe], label: "utf-16le" },
-  { begins: [0xfe, 0xff], label: "utf-16be" },
-  { begins: [0x3c, 0x00], label: "utf-16le" },
-  { begins: [0x00, 0x3c], label: "utf-16be" },
-] as const;
-
-/** The XML declaration is within this many bytes. */
-const DECLARATION_BYTES = 200;
 const UNPACK_CHUNK_BYTES = 1 << 20;
 
 function beginsWith(bytes: Uint8Array, begins: readonly number[]): boolean {
@@ -87,9 +69,6 @@ function decompressBzip2(bytes: Buffer, maxBytes: number): Buffer {
 }
 
 function decompress(bytes: Buffer, maxBytes: number): Buffer {
-  const other = UNSUPPORTED_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
-  if (other !== undefined)
-    throw new TextError("packed-unreadable", `is compressed. Decompress it first (${other.program} FILE).`);
   const packed = COMPRESSION_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (packed === undefined) return bytes;
   try {
@@ -101,34 +80,14 @@ function decompress(bytes: Buffer, maxBytes: number): Buffer {
   }
 }
 
-function declaredIn(bytes: Uint8Array): string | undefined {
-  const start = Buffer.from(bytes.subarray(0, DECLARATION_BYTES)).toString("latin1");
-  return /^(?:\xef\xbb\xbf)?<\?xml\s[^>]*?encoding\s*=\s*["']([\w.:-]+)["']/i.exec(start)?.[1];
-}
-
-function decoderFor(bytes: Uint8Array): TextDecoder {
-  const declared = declaredIn(bytes);
-  // A declaration that is readable as single bytes is not in UTF-16, whatever it claims.
-  const label = ENCODINGS.find(({ begins }) => beginsWith(bytes, begins))?.label ?? declared ?? "utf-8";
-  try {
-    return new TextDecoder(declared !== undefined && /^utf-?16/i.test(label) ? "utf-8" : label, { fatal: true });
-  } catch {
-    throw new TextError(
-      "unknown-encoding",
-      `declares the encoding ${label}, which is not supported. Convert it first (iconv -f ${label} -t UTF-8).`,
-    );
-  }
-}
-
-/** @throws TextError if the file is not text, or exceeds `maxBytes` when decompressed */
+/** @throws TextError if the file is not UTF-8 text, or exceeds `maxBytes` when decompressed */
 export function readText(bytes: Uint8Array, maxBytes: number): string {
   const plain = decompress(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), maxBytes);
-  const decoder = decoderFor(plain);
-  try {
-    return decoder.decode(plain);
-  } catch {
-    const what =
-      decoder.encoding === "utf-8" ? "is not UTF-8 text" : `is not in its declared encoding ${decoder.encoding}`;
-    throw new TextError("not-utf8", `${what}. Convert it (iconv -t UTF-8), or check that it is the right file.`);
-  }
+  // UTF-16 can pass for UTF-8, but has zero bytes.
+  if (isUtf8(plain) && !plain.includes(0)) return new TextDecoder().decode(plain);
+
+  throw new TextError(
+    "not-utf8",
+    "is not UTF-8 text. If it has another encoding, such as UTF-16 or Windows-1252, convert it (iconv -f ENCODING -t UTF-8). If it is compressed, decompress it.",
+  );
 }

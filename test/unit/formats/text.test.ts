@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { foreignFile } from "../../../runtime/formats/foreign.ts";
-import { parseJson, readJson } from "../../../runtime/formats/json.ts";
+import { memberRanges, parseJson, parseJsonWithComments, readJson } from "../../../runtime/formats/json.ts";
 import { readText, TextError } from "../../../runtime/formats/text.ts";
 
 const MAX_BYTES = 4 * 1024 * 1024;
@@ -23,20 +23,19 @@ const refused = (input: Uint8Array, code: string, message: RegExp): void => {
   );
 };
 
-test("every declared encoding is read, and the default is UTF-8", () => {
-  const saved: readonly (readonly [Buffer, string])[] = [
-    [bytes(XML), XML],
-    [bytes(`\uFEFF${XML}`), XML],
-    [bytes(`\uFEFF${XML}`, "utf16le"), XML],
-    [swapped(`\uFEFF${XML}`), XML],
-    [bytes(declared("UTF-16"), "utf16le"), declared("UTF-16")],
-    [bytes(declared("ISO-8859-1"), "latin1"), declared("ISO-8859-1")],
-    [bytes(declared("utf-16")), declared("utf-16")],
-    [gzipSync(XML), XML],
+test("UTF-8 is read, with or without a byte order mark", () => {
+  for (const input of [bytes(XML), bytes(`\uFEFF${XML}`), gzipSync(XML)]) assert.equal(readText(input, MAX_BYTES), XML);
+});
+
+test("another encoding is refused, with a remedy", () => {
+  const inputs = [
+    bytes(`\uFEFF${XML}`, "utf16le"),
+    swapped(`\uFEFF${XML}`),
+    bytes("<cib/>", "utf16le"),
+    bytes(XML, "latin1"),
+    bytes(declared("ISO-8859-1"), "latin1"),
   ];
-  for (const [input, text] of saved) assert.equal(readText(input, MAX_BYTES), text);
-  refused(bytes(XML, "latin1"), "not-utf8", /is not UTF-8 text\. Convert it/);
-  refused(bytes(declared("x-klingon")), "unknown-encoding", /x-klingon.*iconv -f x-klingon/);
+  for (const input of inputs) refused(input, "not-utf8", /is not UTF-8 text\..* UTF-16 or Windows-1252.*iconv/);
 });
 
 test("compressed files are decompressed, up to a limit", () => {
@@ -44,21 +43,40 @@ test("compressed files are decompressed, up to a limit", () => {
   refused(gzipSync(Buffer.alloc(MAX_BYTES + 1)), "too-large", /more than \d+ bytes when decompressed/);
   refused(gzipSync(XML).subarray(0, 20), "packed-unreadable", /corrupt/);
   refused(Buffer.from(BZIP2, "hex").fill(0, 20, 30), "packed-unreadable", /corrupt/);
-  refused(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "packed-unreadable", /xz -dk/);
+  refused(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "not-utf8", /decompress it/);
 });
 
-test("a JSON error is reported with its position", () => {
-  const cases: Readonly<Record<string, string>> = {
-    '{\n "a": 1,\n}': "line 3, column 1: there is an extra comma before it",
-    '{\n "a": 1\n "b": 2}': "line 3, column 2: a comma is missing before it",
-    '{"a": 1 // one\n}': "line 1, column 9: JSON has no comments",
-    "{'a': 1}": "line 1, column 2: strings need double quotes",
-    "{ a: 1 }": "line 1, column 3: keys and strings need double quotes",
-    "": "it is empty",
+test("a JSON error is reported with its position, and quotes nothing", () => {
+  const cases: Readonly<Record<string, RegExp>> = {
+    '{\n "a": 1,\n}': /^line 3, column 1: Expected double-quoted property name$/,
+    '{\r\n "a": 1\r\n "b": 2}': /^line 3, column 2: Expected ',' or '}' after property value$/,
+    '{"a": 1 // one\n}': /^line 1, column 9: /,
+    "{'a': 1}": /^line 1, column 2: /,
+    '{"a": [1,\n]}': /^line 2, column 1: Unexpected token$/,
+    '{\n"password": hunter2, "b": "at position 1"\n}': /^line 2, column 13: Unexpected token$/,
+    '{"a":\n': /^line 2, column 1: Unexpected end of JSON input$/,
+    "": /^it is empty$/,
   };
   for (const [text, message] of Object.entries(cases)) assert.throws(() => parseJson(text), { message });
-  assert.throws(() => parseJson('{"a": [1, 2'), /the text ends too early/);
-  assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}', "utf16le"), MAX_BYTES), { a: 1 });
+  assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}\r\n'), MAX_BYTES), { a: 1 });
+});
+
+test("comments and trailing commas are skipped, but not inside strings", () => {
+  const text = '{ // "one\n "a": "http://x/*,}\\"", /* , */ "b": [1, /* two\n */ ], }';
+  assert.deepEqual(parseJsonWithComments(text), { a: 'http://x/*,}"', b: [1] });
+});
+
+test("the values of an object's own members are located", () => {
+  const text = '{ "a" : {"b": [1, {}], "c": "}"},\n"\\u0062":-1.5e+3 ,"c": ":\\"", "d": [] }';
+  assert.deepEqual(
+    memberRanges(text).map(({ key, start, end }) => [key, text.slice(start, end)]),
+    [
+      ["a", '{"b": [1, {}], "c": "}"}'],
+      ["b", "-1.5e+3"],
+      ["c", '":\\""'],
+      ["d", "[]"],
+    ],
+  );
 });
 
 test("files of other programs are identified, with a hint on how to get the CIB", () => {

@@ -44,8 +44,6 @@ function file(name: string, bytes: string | Uint8Array): string {
 
 const SAVED: Readonly<Record<string, Uint8Array>> = {
   "with CRLF and a byte order mark": Buffer.from(`\ufeff${COROSYNC.replaceAll("\n", "\r\n")}`),
-  "in UTF-16": Buffer.from(`\ufeff${COROSYNC}`, "utf16le"),
-  "in Latin-1": Buffer.from(COROSYNC, "latin1"),
   "with tabs": Buffer.from(COROSYNC.replaceAll("  ", "\t")),
 };
 
@@ -61,6 +59,14 @@ for (const [how, bytes] of Object.entries(SAVED)) {
     assert.deepEqual([config.self.name, config.detectionTimeoutMs, config.nodes.length], ["n2", 2000, 2]);
   });
 }
+
+test("a file in UTF-16 or Latin-1 is refused, with the remedy", async () => {
+  for (const bytes of [Buffer.from(`\ufeff${COROSYNC}`, "utf16le"), Buffer.from(COROSYNC, "latin1")]) {
+    const { code, err } = await run("import", file("saved", bytes), "--node n2");
+    assert.equal(code, 65);
+    assert.match(err, /saved is not UTF-8 text.*iconv/s);
+  }
+});
 
 test("the result goes to --out, and never overwrites a file without --force", async () => {
   const source = file("corosync.conf", COROSYNC);
