@@ -14,6 +14,7 @@ export type Koffi = typeof import("koffi");
 const STACK_BYTES = 4 * 1024 * 1024;
 
 let loaded: Koffi | undefined;
+let binaryFile: string | undefined;
 
 function configured(koffi: Koffi): Koffi {
   if (koffi.config().sync_stack_size !== STACK_BYTES)
@@ -26,7 +27,10 @@ function installed(): Koffi {
     throw new SystoleError("native-module", `This needs Linux, and this machine runs ${process.platform}.`);
 
   try {
-    return createRequire(import.meta.url)("koffi");
+    const load = createRequire(import.meta.url);
+    const koffi: Koffi = load("koffi");
+    binaryFile = Object.keys(load.cache).find((path) => path.endsWith("/koffi.node"));
+    return koffi;
   } catch (cause) {
     const [reason] = errorText(cause).split("\n");
     const text = `The npm package koffi cannot be loaded (${reason}). Systole needs it to run a node or to make system calls. Install Systole again on this machine, with its optional packages: npm's option is --include=optional.`;
@@ -55,9 +59,8 @@ export function nativeCalls<Calls>(declare: (koffi: Koffi) => Calls): () => Call
  */
 export function nativeModuleFile(): string {
   nativeModule();
-  const file = Object.keys(createRequire(import.meta.url).cache).find((path) => path.endsWith("/koffi.node"));
-  assert(file !== undefined, "koffi has loaded its binary");
-  return file;
+  assert(binaryFile !== undefined, "koffi has loaded its binary");
+  return binaryFile;
 }
 
 /** Uses the binary in this open file in place of the installed package. Throws if the system cannot load it. */
