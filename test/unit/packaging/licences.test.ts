@@ -40,11 +40,10 @@ test("the build lists the licence of every bundled library", () => {
 
   assert.deepEqual(unlisted([...mapped, ...imported], text), []);
   assert.match(text, /\npreact \S+: MIT\n=+\n\n[^=]+Permission is hereby granted/);
-  assert.match(text, /\nundici [^=]+=+[^=]+Ethan Arrowood/, "also a licence in a subdirectory");
   assert.match(text, /\nsaxes \S+: ISC\n=+\n\n[^=]+Permission to use/, "also a text that its package lacks");
 });
 
-test("a bundled library without a licence, or without its text, fails the build", (t) => {
+test("a bundled library needs a licence and its text, which may be in a subdirectory", (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-licences-"));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const library = join(root, "node_modules/outer/node_modules/@scope/inner");
@@ -55,6 +54,10 @@ test("a bundled library without a licence, or without its text, fails the build"
 
   writeFileSync(join(library, "package.json"), '{ "name": "@scope/inner", "version": "1.0.0", "license": "MIT" }');
   assert.throws(() => bundledLicences(root, [join(library, "lib/index.js")]), /licences\/@scope\/inner\.txt/);
+
+  mkdirSync(join(library, "lib"));
+  writeFileSync(join(library, "lib/LICENSE"), "The text of a part");
+  assert.match(bundledLicences(root, [join(library, "lib/index.js")]), /The text of a part/);
 });
 
 test("a package lists the licences of Node.js, the dependencies and the bundled libraries", async () => {

@@ -1,7 +1,7 @@
 // `ctx.fetch`: one HTTP request with a bounded, buffered response. Redirects are not followed, so that each URL is
 // checked. Connections are not reused, because the server may have changed by the next monitor.
 
-import type { IncomingMessage } from "node:http";
+import type { ClientRequest, IncomingMessage } from "node:http";
 import { isIP, type Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { AgentError } from "../../../../sdk/errors.ts";
@@ -12,7 +12,7 @@ import { unlessAborted, withDeadline } from "../../../os/deadline.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
-import { headerPairs, portOf, type RequestHead, startRequest } from "./http.ts";
+import { headerPairs, portOf, startRequest } from "./http.ts";
 import { grantsForUrl } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
 import { openTunnel } from "./proxy.ts";
@@ -29,22 +29,15 @@ const REFUSED_FIELDS = ["transfer-encoding", "keep-alive", "upgrade", "expect"];
 const SET_BY_HOST = ["host", "connection", "content-length"];
 const METHODS_WITHOUT_BODY = ["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"];
 
-/** The system codes of `ctx.fetch` for the errors of node:http. Stored plugins know them by these names. */
-const SYSTEM_CODES: Readonly<Record<string, string>> = {
-  ERR_INVALID_CHAR: "UND_ERR_INVALID_ARG",
-  ERR_INVALID_HTTP_TOKEN: "UND_ERR_INVALID_ARG",
-  HPE_HEADER_OVERFLOW: "UND_ERR_HEADERS_OVERFLOW",
-};
-
-function codedError(code: string, cause?: unknown): Error {
-  return Object.assign(new Error(code, { cause }), { code });
+/** The codes that begin with UND_ERR are those of undici. Stored plugins know the failures by them. */
+function codedError(code: string): Error {
+  return Object.assign(new Error(code), { code });
 }
 
 function translated(error: unknown): unknown {
-  // node:http reports an orderly but early close as a reset, too. Only a real reset names its system call.
-  const isClosed = systemCode(error) === "ECONNRESET" && error instanceof Error && !("syscall" in error);
-  const code = isClosed ? "UND_ERR_SOCKET" : SYSTEM_CODES[systemCode(error)];
-  return code === undefined ? error : codedError(code, error);
+  const code = systemCode(error);
+  if (code === "ERR_INVALID_CHAR" || code === "ERR_INVALID_HTTP_TOKEN") return codedError("UND_ERR_INVALID_ARG");
+  return code === "HPE_HEADER_OVERFLOW" ? codedError("UND_ERR_HEADERS_OVERFLOW") : error;
 }
 
 function requestHead(url: URL, { method: written = "GET", headers = {}, body = "" }: FetchOptions) {
@@ -91,31 +84,37 @@ function connectTo({ url, name, tls, grants }: Peer, ended: AbortSignal, tunnel?
 /** `host`: the value of the Host header. A name there selects the certificate, too. */
 async function openConnection(url: URL, host: string, options: FetchOptions, grants: Grants, ended: AbortSignal) {
   const { tls = {}, proxy } = options;
-  const virtualHost = normalizeHost(new URL(`http://${host}`).hostname);
-  const name = isIP(virtualHost) === 0 ? virtualHost : url.hostname;
+  const virtualHost = normalizeHost(host.replace(/:\d*$/, ""));
+  const name = virtualHost !== "" && isIP(virtualHost) === 0 ? virtualHost : url.hostname;
   const target = { url, name, tls, grants: grantsForUrl(grants, url) };
   if (proxy === undefined) return await connectTo(target, ended);
 
   const server = proxyUrl(proxy);
   const peer = { url: server, name: server.hostname, tls: {}, grants: grantsForUrl(grants, server, proxyRequest) };
-  const tunnel = await openTunnel(connectTo(peer, ended), server, `${url.hostname}:${portOf(url)}`);
+  const tunnel = await openTunnel(() => connectTo(peer, ended), server, `${url.hostname}:${portOf(url)}`);
   return await connectTo(target, ended, tunnel);
 }
 
-async function exchange(socket: Socket, head: RequestHead, body: string, address: string): Promise<FetchResult> {
-  const request = await startRequest(socket, head);
-  return await new Promise((resolve, reject) => {
+function exchange(request: ClientRequest, body: string, address: string): Promise<FetchResult> {
+  return new Promise((resolve, reject) => {
     let incoming: IncomingMessage | undefined;
+    let reset: Error | undefined;
     request.once("response", (response) => {
       incoming = response;
-      wholeResponse(response, address).then(resolve, reject);
+      const cut =
+        "content-length" in response.headers ? "UND_ERR_RES_CONTENT_LENGTH_MISMATCH" : "HPE_INVALID_EOF_STATE";
+      wholeResponse(response, address).then(resolve, (error: unknown) =>
+        reject(error instanceof AgentError ? error : (reset ?? codedError(cut))),
+      );
     });
+
+    // A reset alone does not fail a response: some devices end one that has no length in that way. node:http also
+    // reports an orderly close as a reset, but without a system call.
     request.on("error", (error) => {
-      // Some devices end a response that has no length with a reset.
-      const isEnd = incoming !== undefined && (incoming.complete || systemCode(error) === "ECONNRESET");
-      if (!isEnd) reject(error);
+      if (systemCode(error) !== "ECONNRESET") return incoming?.complete === true ? undefined : reject(error);
+      if ("syscall" in error) reset = error;
     });
-    request.once("close", () => (incoming === undefined ? reject(codedError("UND_ERR_SOCKET")) : undefined));
+    request.once("close", () => (incoming === undefined ? reject(reset ?? codedError("UND_ERR_SOCKET")) : undefined));
     request.end(Buffer.from(body));
   });
 }
@@ -137,10 +136,9 @@ export async function fetchBuffered(
 
   const send = async (): Promise<FetchResult> => {
     const head = requestHead(url, options);
-    const socket = await openConnection(url, head.host, options, grants, ending.signal);
-    return await exchange(addAbortSignal(ending.signal, socket), head, options.body ?? "", address).catch(
-      (error: unknown) => Promise.reject(translated(error)),
-    );
+    const connect = async () =>
+      addAbortSignal(ending.signal, await openConnection(url, head.host, options, grants, ending.signal));
+    return await exchange(await startRequest(connect, head), options.body ?? "", address);
   };
 
   const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
@@ -153,7 +151,7 @@ export async function fetchBuffered(
         throw new AgentError("generic", `${address} did not answer${route} within ${timeoutMs} ms.`, {
           systemCode: "ETIMEDOUT",
         });
-      throw networkFailure(address, error);
+      throw networkFailure(address, translated(error));
     }
   };
 

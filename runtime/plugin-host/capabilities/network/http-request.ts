@@ -157,9 +157,12 @@ function exchange(
       if (!closing.signal.aborted) abort(networkFailure(peer, error));
     };
 
-    const send = async (): Promise<void> => {
+    const connect = async (): Promise<Socket> => {
       socket = await connectTo(grants, url, options, closing.signal);
-      request = await startRequest(socket, { method, path: url.pathname + url.search, fields });
+      return socket;
+    };
+    const send = async (): Promise<void> => {
+      request = await startRequest(connect, { method, path: url.pathname + url.search, fields });
       request.once("response", onResponse);
       // A complete response stays readable. Node would take one without a length for complete after a reset, too.
       request.on("error", (error) => (incoming?.complete === true ? undefined : fail(error)));

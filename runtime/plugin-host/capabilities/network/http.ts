@@ -1,5 +1,5 @@
-// The node's HTTP client, for `ctx.fetch`, `ctx.http` and proxies: one request on a connection that the caller has
-// opened.
+// The node's HTTP client, for `ctx.fetch`, `ctx.http` and proxies: one request on a connection that the caller
+// opens.
 //
 // It is node:http. undici would not do for `ctx.http`: it hides the HTTP version of a response, fails at an unrequested
 // "100 Continue", and holds back the head of a request until its body begins.
@@ -21,9 +21,14 @@ export function portOf({ port, protocol }: URL): number {
   return port === "" ? (protocol === "https:" ? 443 : 80) : Number(port);
 }
 
-export async function startRequest(socket: Socket, { method, path, fields }: RequestHead): Promise<ClientRequest> {
+/** Connects only after node:http is loaded, so that the request cannot miss the end of the socket. */
+export async function startRequest(
+  connect: () => Promise<Socket>,
+  { method, path, fields }: RequestHead,
+): Promise<ClientRequest> {
   // Loaded lazily, to keep it out of memory where no plugin uses it.
   const { request } = await import("node:http");
+  const socket = await connect();
   const options = { method, path, headers: [...fields], maxHeaderSize: MAXIMUM_HEADER_BYTES };
   return request({ ...options, createConnection: () => socket });
 }

@@ -20,22 +20,21 @@ function credentialsOf({ username, password }: URL): string[] {
   return ["proxy-authorization", basicAuthorization(percentDecode(username), percentDecode(password))];
 }
 
-async function requestTunnel(socket: Socket, proxy: URL, target: string) {
+async function requestTunnel(connect: () => Promise<Socket>, proxy: URL, target: string) {
   const fields = ["host", target, "connection", "close", ...credentialsOf(proxy)];
-  const request = await startRequest(socket, { method: "CONNECT", path: target, fields });
+  const request = await startRequest(connect, { method: "CONNECT", path: target, fields });
   return await new Promise<{ readonly statusCode: number; readonly socket: Socket }>((resolve, reject) => {
     request.on("error", reject).end();
-    request.once("connect", ({ statusCode = 0 }, _, received) => {
+    request.once("connect", ({ statusCode = 0 }, socket, received) => {
       socket.unshift(received);
       resolve({ statusCode, socket });
     });
   });
 }
 
-/** Opens a tunnel to `target` (`host:port`), whose name the proxy resolves. `connection` leads to the proxy. */
-export async function openTunnel(connection: Promise<Socket>, proxy: URL, target: string): Promise<Socket> {
-  const answer = connection.then((socket) => requestTunnel(socket, proxy, target));
-  const { statusCode, socket } = await answer.catch((error: unknown) => {
+/** Opens a tunnel to `target` (`host:port`), whose name the proxy resolves. `connect` leads to the proxy. */
+export async function openTunnel(connect: () => Promise<Socket>, proxy: URL, target: string): Promise<Socket> {
+  const { statusCode, socket } = await requestTunnel(connect, proxy, target).catch((error: unknown) => {
     if (error instanceof PluginError) throw error;
     const code = error instanceof AgentError ? error.systemCode : systemCode(error);
     throw proxyFailure(proxy, `cannot be reached: ${code || errorText(error)}.`);
