@@ -4,12 +4,18 @@ import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../../runtime/cli/aliases.ts";
 import { exitCodesText } from "../../runtime/cli/failure.ts";
 import type { CliIo } from "../../runtime/cli/io.ts";
+import { forceSwitchover, WAIT_HELP } from "../../runtime/cli/options.ts";
 import { createProgram } from "../../runtime/cli/program.ts";
 import { simulateCommand } from "../../runtime/cli/simulate/command.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 
 /** Documented once for all commands. */
 const COMMON = ["--json", "--socket", "--reason", "--plan"];
+
+/** Whether the option has the meaning that the opening gives it. Some commands give the same flag another. */
+function hasUsualMeaning({ long, description }: Option): boolean {
+  return long === "--if-missing" || description === WAIT_HELP || description === forceSwitchover().description;
+}
 
 const OPENING = `# Commands
 
@@ -19,6 +25,8 @@ This page lists every command of \`systole\`, with its arguments, options and ex
 
 ## Options of many commands
 
+A command lists these options after "Also". If it gives one of them another meaning, its own table says so.
+
 | option | what it does |
 |---|---|
 | \`--json\` | Prints one JSON document instead of text. An error is printed as JSON too: \`{"ok":false,"error":{...}}\`. |
@@ -26,6 +34,9 @@ This page lists every command of \`systole\`, with its arguments, options and ex
 | \`--reason <text>\` | The reason for a change, which \`systole cib history\` shows. |
 | \`--plan\` | Only shows what would change, and what the cluster would do then. Nothing is changed. |
 | \`--yes\` | Skips the confirmation. Most commands ask for one before services stop or move, but only at a terminal, and not with \`--json\`. A command that makes you type a name, such as \`cluster stop\` or \`fence\`, always needs a confirmation: without a terminal and without \`--yes\`, it exits with 64. |
+| \`--wait\` | Waits for the result, and exits with 1 if the change fails. |
+| \`--if-missing\` | If the object exists as given, succeeds without a change. |
+| \`--force\`, \`--force-switchover\` | Does not ask the promoted instance [whether a switchover or the stop of a replica is safe](../operate/switchover.md#a-switchover-is-checked-first). |
 | \`--help\` | Prints the help of the command. |`;
 
 /** No output and no prompts: only the definitions are read. */
@@ -115,8 +126,9 @@ function section({ name, command }: Found): string {
   const options = command.options.filter((option) => !option.hidden);
   // Elsewhere --yes answers another question.
   const told = options.some(({ long }) => long === "--plan") ? [...COMMON, "--yes"] : COMMON;
-  const own = options.filter((option) => !told.includes(option.long ?? ""));
-  const common = options.filter((option) => !own.includes(option)).map((option) => `\`${option.long}\``);
+  const usual = [...options.filter(hasUsualMeaning), ...options.filter(({ long }) => told.includes(long ?? ""))];
+  const own = options.filter((option) => !usual.includes(option));
+  const common = usual.map((option) => `\`${option.long}\``);
   const groups = [...new Set(own.map((option) => option.helpGroupHeading ?? "option"))];
   const words = command.registeredArguments.map((one) => (one.required ? `<${one.name()}>` : `[${one.name()}]`));
   return [
