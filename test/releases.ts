@@ -1,17 +1,13 @@
-// The earlier releases, built from the git history on first use and cached by commit.
-// As a program, this builds all of them, so that the tests need no network.
+// The two previous releases, built from the git history on first use and cached by commit.
+// As a program, this builds both, so that the tests need no network.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 
-/** Oldest first, as in the table of docs/operate/upgrade.md. */
+/** The release that is too old to be a member, and the previous one, as in the table of docs/operate/upgrade.md. */
 export const RELEASES = [
-  { name: "ebed24a", version: "0.1.0", featureLevel: 1, commit: "ebed24a876fb792b3e944f77e46c6c8ec6e9501e" },
-  { name: "5ee2072", version: "0.1.0", featureLevel: 4, commit: "5ee2072116c2df9ec8c1fb1c1a6a0d118f163619" },
-  { name: "7e4af94", version: "0.1.0", featureLevel: 5, commit: "7e4af942eaaf6ef0a2a1f12592e8b39ff9f01597" },
-  { name: "83d274e", version: "0.2.0", featureLevel: 6, commit: "83d274ec954a3dd5c892b75606d7969670da22af" },
   { name: "ed5e587", version: "0.3.0", featureLevel: 7, commit: "ed5e587a6f9638fcb0fc8541dbd1fb6d7021c68c" },
   { name: "ab93ead", version: "0.4.0", featureLevel: 8, commit: "ab93ead3ea81490108e78b5e80118e51e6654e20" },
 ] as const;
@@ -49,14 +45,12 @@ function build(commit: string, tree: string): void {
   run("git", "-C", PROJECT, "archive", "--output", join(tree, "source.tar"), commit);
   run("tar", "--extract", "--no-same-owner", "--file", "source.tar");
 
-  // Without the compiler, a build of 0.1 omits the type declarations, which take most of its time. Later releases
-  // bundle their development dependencies.
-  const isVersion01 = existsSync(join(tree, "runtime/build.mjs"));
-  const selection = [isVersion01 ? "--omit=dev" : "--include=dev", "--include=optional", "--ignore-scripts"];
+  // A build bundles development dependencies.
+  const selection = ["--include=dev", "--include=optional", "--ignore-scripts"];
   run("npm", "ci", "--prefix", tree, ...selection, "--prefer-offline", "--no-audit", "--no-fund");
   // Its install script makes the binary executable.
   run("npm", "rebuild", "--prefix", tree, "deno");
-  run(process.execPath, isVersion01 ? "runtime/build.mjs" : "runtime/packaging/build/main.mjs");
+  run(process.execPath, "runtime/packaging/build/main.mjs");
 
   for (const entry of readdirSync(tree))
     if (!RUNTIME_FILES.includes(entry)) rmSync(join(tree, entry), { recursive: true });

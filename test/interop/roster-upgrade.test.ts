@@ -1,4 +1,4 @@
-// Tests changes of the members and the key after an upgrade from release 5ee2072, which stored no roster (the
+// Tests changes of the members and the key after an upgrade from a store of 0.1.0 without a roster (the
 // replicated list of nodes), and in a cluster with a node of the previous release.
 
 import assert from "node:assert/strict";
@@ -6,13 +6,15 @@ import { test } from "node:test";
 import { rosterOf } from "../../runtime/model/records/roster.ts";
 import { eventually } from "../eventually.ts";
 import { type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { installOldStore, OLD_REASON } from "../lab/old-stores.ts";
 import { memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
 test("a store without a roster gets one, and nodes of both releases change it", {
-  skip: releaseMissing("5ee2072", LATEST_RELEASE),
+  skip: releaseMissing(LATEST_RELEASE),
 }, async (t) => {
-  const { cluster, one, two, three, four } = await threeOfFour(t, {}, () => releaseProgram("5ee2072"));
+  const prepare = (nodes: readonly ClusterNode[]) => installOldStore("no-roster", ...nodes);
+  const { cluster, one, two, three, four } = await threeOfFour(t, {}, prepare);
   const earlier = releaseProgram(LATEST_RELEASE);
   const restart = async (node: ClusterNode, program: string, ...members: ClusterNode[]) => {
     await stop(cluster, node);
@@ -21,13 +23,8 @@ test("a store without a roster gets one, and nodes of both releases change it", 
   };
   const roster = async () => rosterOf((await cluster.client(one).call("cib-query", {})).element);
 
-  assert.equal(await roster(), undefined);
-  await mustRun(cluster, one, "cluster", "stop", "--yes", "--start-again");
-  for (const node of [one, two, three]) await cluster.ended(node);
-  for (const node of [one, two, three]) cluster.start(node);
-  await cluster.together(one, two, three);
+  assert.ok((await mustRun(cluster, one, "cib", "history")).includes(OLD_REASON));
   assert.equal((await eventually(roster, "the first roster")).nodes.length, 3);
-  await cluster.runs(one, "app");
 
   await restart(two, earlier, one, two, three);
   await mustRun(cluster, two, ...memberAddArgs("n4", 4));

@@ -13,8 +13,8 @@ import { freePort } from "../free-port.ts";
 import { Cluster, configuration, dummy, PROGRAM, pairs } from "../lab/cluster.ts";
 import { attempt } from "../lab/command.ts";
 import { prefixedMachines } from "../lab/machine.ts";
+import { installOldStore } from "../lab/old-stores.ts";
 import { requires } from "../lab/requires.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
 import { logIn, openFeed, send, spawnWeb } from "./web/http-client.ts";
 
 /** These users exist only in the node's mount namespace (WITH_USERS). All are in ADMINS, and bob also in AUDITORS. */
@@ -198,17 +198,14 @@ async function usesConsole(t: TestContext, { node, run, isWebUp }: Lab): Promise
   assertOnlyShop(feed.text);
 }
 
-test("ACLs on a real node", { skip: requires("namespaces") || releaseMissing("7e4af94") }, async (t) => {
+test("ACLs on a real node", { skip: requires("namespaces") }, async (t) => {
   const lab = await begin(t);
   const { cluster, node, run, stored, scrapes } = lab;
 
   await t.test("ACLs that an earlier release has stored need an activation", async () => {
-    // Release 0.1.0.
-    await cluster.startAll(releaseProgram("7e4af94"));
-    await cluster.give(node, stored({ "enable-acl": "true" }));
-    cluster.signal(node, "SIGTERM");
-    await cluster.ended(node);
+    installOldStore("enable-acl", node);
     await cluster.startAll();
+    await cluster.give(node, stored({ "enable-acl": "true" }));
     await cluster.runs(node, "web");
 
     assert.match(await run("eve", "status --json"), /property set enable-acl true/);

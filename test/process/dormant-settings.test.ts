@@ -1,40 +1,39 @@
-// Tests shutdown-lock through a rolling upgrade of real nodes, from 0.1.0 (7e4af94) over each later release to this build.
+// Tests shutdown-lock in a store of 0.1.0, through a rolling upgrade of real nodes from the previous release.
 // A value that an earlier release has stored stays dormant, without effect, until it is set again. Then it keeps the
 // service from leaving a stopped node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
-import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
+import { installOldStore } from "../lab/old-stores.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
 const ACTIVATE = ["property", "set", "shutdown-lock", "true"];
-const LATER = RELEASES.filter(({ version }) => version !== "0.1.0").map(({ name }) => name);
 
 test("shutdown-lock of an earlier release holds no service until it is set again", {
-  skip: releaseMissing("7e4af94", ...LATER),
+  skip: releaseMissing(LATEST_RELEASE),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const [first, second] = cluster.nodes;
   assert.ok(first && second);
-  const restart = async (node: ClusterNode, other: ClusterNode, program?: string): Promise<void> => {
+  const restart = async (node: ClusterNode, other: ClusterNode): Promise<void> => {
     cluster.signal(node, "SIGTERM");
     await cluster.ended(node);
     await cluster.runs(other, "app", (on) => on === other.name);
-    cluster.start(node, {}, program);
+    cluster.start(node);
     await cluster.together(first, second);
   };
   const isReported = (words: string) => cluster.status(second)?.problems.some((text) => text.includes(words));
 
-  await cluster.startAll(releaseProgram("7e4af94"));
+  installOldStore("shutdown-lock", first, second);
+  await cluster.startAll(releaseProgram(LATEST_RELEASE));
   const constraints = `<rsc_location id="home" rsc="app" node="${first.name}" score="100"/>`;
   const stored = configuration(cluster, { options: { "shutdown-lock": "true" }, constraints });
   await cluster.give(first, stored);
   await cluster.runs(first, "app");
 
-  for (const program of [...LATER.map(releaseProgram), undefined]) {
-    await restart(second, first, program);
-    await restart(first, second, program);
-  }
+  await restart(second, first);
+  await restart(first, second);
   await cluster.give(first, stored);
   await cluster.runs(second, "app", (on) => on === first.name);
   assert.equal(isReported(ACTIVATE.join(" ")), true);

@@ -1,6 +1,4 @@
-// Tests real nodes of releases that are too old: a node of this release waits beside them.
-//
-// The commit 7e4af94 is release 0.1.0, and ed5e587 is 0.3.0.
+// Tests real nodes of 0.3.0 (ed5e587), which is too old: a node of this release waits beside them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +7,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
-const skip = releaseMissing("7e4af94", "ed5e587", LATEST_RELEASE);
+const skip = releaseMissing("ed5e587", LATEST_RELEASE);
 
 async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<string> {
   const { code, err } = await cluster.systole(node, "stop", ...flags);
@@ -79,7 +77,7 @@ test("a node that has started first waits too, until the older one has gone or i
   cluster.start(fresh);
   await cluster.until("n2 is alone", hasView);
 
-  cluster.start(old, {}, releaseProgram("7e4af94"));
+  cluster.start(old, {}, releaseProgram("ed5e587"));
   await waits(cluster, fresh, 10);
 
   await cluster.powerOff(old);

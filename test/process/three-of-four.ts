@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
+import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
 /** The first three nodes run the service `app`. The file of the fourth names all four. */
 export async function threeOfFour(
   t: Parameters<typeof Cluster.create>[0],
   options: Record<string, string> = {},
-  install = (_field: Cluster) => PROGRAM,
+  prepare = (_nodes: readonly ClusterNode[]): void => {},
 ) {
   const cluster = await Cluster.create(t, { nodes: 4, losesNodes: true });
   const [one, two, three, four] = cluster.nodes;
@@ -19,13 +19,13 @@ export async function threeOfFour(
     cluster.configure(node, { nodes: config.nodes.slice(0, 3), keyFile: ownKey(cluster, node) });
   }
   cluster.configure(four, { keyFile: ownKey(cluster, four) });
-  const program = install(cluster);
-  for (const node of [one, two, three]) cluster.start(node, {}, program);
+  prepare([one, two, three]);
+  for (const node of [one, two, three]) cluster.start(node);
   await cluster.together(one, two, three);
   const withFour = configuration(cluster, { resources: dummy("app", "10s"), options });
   await cluster.give(one, withFour.replace(/<node id="4".*?(\/>|<\/node>)/, ""));
   await cluster.runs(one, "app");
-  return { cluster, one, two, three, four, program };
+  return { cluster, one, two, three, four };
 }
 
 export function keyFileOf(node: ClusterNode): string {
