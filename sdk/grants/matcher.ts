@@ -335,13 +335,6 @@ function allows(
   }
 }
 
-/** Whether a pattern of `net` is a URL once it is filled in. One whose parameter is unset grants nothing. */
-export function grantsUrl(permissions: Permissions, values: Values): boolean {
-  return (permissions.net ?? []).some((pattern) =>
-    expand(pattern, values, true).some((expanded) => expanded.includes("://")),
-  );
-}
-
 /** The host name in a pattern of `net`, before or after its expansion. */
 function hostNameIn(pattern: string): string {
   return /^(?:[^/]*:\/\/(?:[^/\\?#]*@)?)?([^/\\?#:]*)/.exec(pattern.trim())?.[1] ?? "";

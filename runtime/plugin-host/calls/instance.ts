@@ -4,7 +4,6 @@
 // A grant is an approved permission of the manifest, with the parameters filled in. ../README.md defines the other
 // terms.
 
-import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../sdk/mod.ts";
 import { withFormerNames } from "../../../sdk/parameters.ts";
@@ -39,8 +38,6 @@ export interface InstanceDeps extends NodeAccess {
   readonly onCapabilityCall?: (request: CapabilityCall) => void;
   /** False while nobody reads the trace. Default: always true. */
   readonly isTracing?: () => boolean;
-  /** Called for an instance that may make HTTP requests. */
-  readonly onNetworkUser?: () => void;
   /** Receives each permission check. */
   readonly onUse?: (use: PluginUse) => void;
 }
@@ -174,7 +171,6 @@ export function bindInstance(
     deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
   );
   const placeholders = { ...withFormerNames(plugin.parameters, values), ...more, node: deps.nodeName, resource };
-  if (grantsUrl(permissions, placeholders)) deps.onNetworkUser?.();
 
   const { onUse: audit } = deps;
   let sideEffects = 0;

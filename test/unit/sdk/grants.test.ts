@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
-import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
 import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts";
 
@@ -83,15 +82,6 @@ test("shells and interpreters with free arguments can run anything", () => {
     anything,
   );
   assert.deepEqual([canRunAnything("shell", "true"), canRunAnything("read", "*")], [true, false]);
-});
-
-test("a permission for the network grants a URL only if its parameters are set", () => {
-  const net = ["{url}", "https://{hosts}/api/*", "{address}:161/udp"];
-  assert.equal(grantsUrl({}, {}), false);
-  assert.equal(grantsUrl({ net }, { address: "192.0.2.1", hosts: [] }), false);
-  assert.equal(grantsUrl({ net }, { url: "http://192.0.2.1:8080/ready" }), true);
-  assert.equal(grantsUrl({ net }, { hosts: ["2001:db8::1"] }), true);
-  assert.equal(grantsUrl({ net: ["{server}/*"] }, { server: "https://pdu.example" }), true);
 });
 
 test("a DNS query needs its name as the host of a pattern, or alone", () => {
