@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { referenceOf } from "../../model/plugin-kinds.ts";
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { nativeModule } from "../../os/native-module.ts";
 import { type FoundPlugin, importTransport } from "../../plugin-host/describing.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { readParameters, resolveSecrets } from "../../plugin-host/manifests.ts";
@@ -41,12 +42,14 @@ async function checkParameters(
 }
 
 /**
- * Checks the names, the sandbox, the key and the plugins. `locked`: the plugins that were added to the cluster.
+ * Checks the names, the native module, the sandbox, the key and the plugins. `locked`: the plugins that were added to
+ * the cluster.
  * @throws SystoleError
  */
 export async function checkNodeConfig(config: NodeConfig, locked: readonly LockedPlugin[] = []) {
   const twins = caseTwinError(config);
   if (twins !== undefined) throw twins;
+  nativeModule();
   checkSandbox(config);
 
   const fingerprint = keyFingerprint(readKeyFile(config.keyFile));

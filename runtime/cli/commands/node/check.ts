@@ -10,7 +10,6 @@ import { realFiles } from "../../../node/store/files.ts";
 import { recover } from "../../../node/store/recover.ts";
 import { STORE_DIRECTORY } from "../../../node/store/store.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import { nativeModule } from "../../../os/native-module.ts";
 import { momentNow } from "../../../os/time-zone.ts";
 import type { CliIo } from "../../io.ts";
 
@@ -37,7 +36,6 @@ async function twoNodeWarnings(config: NodeConfig): Promise<string[]> {
 
 export async function checkConfig(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const config = loadConfig(file);
-  nativeModule();
   const { fingerprint, fullTrust } = await checkNodeConfig(config).finally(() => {
     if (config.trustedPlugins.length > 0) exitDespitePlugins(io);
   });
