@@ -72,6 +72,8 @@ export interface Kernel extends Machine<KernelInput, KernelEffect> {
    * `chain`.
    */
   readonly chain: ChainPosition;
+  /** The number of messages that were ignored because they contradict the protocol. */
+  readonly dropped: number;
   /** A snapshot of the persisted log. */
   readonly stored: LogSnapshot;
   /** The history of `stored`, without the cost of a snapshot. */

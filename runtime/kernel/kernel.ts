@@ -74,6 +74,7 @@ function membersKey({ members }: View): string {
 class NodeKernel implements Kernel {
   standing: QuorumState | undefined;
   chain: ChainPosition;
+  dropped = 0;
   readonly #config: KernelConfig;
   readonly #persistTimeoutMs: number;
   readonly #digestOf: (element: Element) => string;
@@ -97,6 +98,7 @@ class NodeKernel implements Kernel {
   #nowMs = 0;
   #wallClock = { epochMs: 0, atMs: 0 };
   #stopped = false;
+  #hasDroppedInView = false;
   #fellBehindMs = Number.NEGATIVE_INFINITY;
 
   constructor(config: KernelConfig, initial: KernelInitial) {
@@ -114,6 +116,7 @@ class NodeKernel implements Kernel {
       selfTerminate: (code, text) => this.#selfTerminate({ code, text }),
       refuse: (code, text) => this.#selfTerminate({ code, text }, { leavesCleanly: true }),
       fallBehind: (text) => this.#fallBehind(text),
+      drop: (from, type) => this.#drop(from, type),
     };
   }
 
@@ -235,6 +238,16 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "exclude", node: this.#config.self });
   }
 
+  /** Counts a message that contradicts the protocol, and reports the first of each view. */
+  #drop(from: NodeId, type: KernelMessage["type"]): void {
+    this.dropped += 1;
+    if (this.#hasDroppedInView) return;
+    this.#hasDroppedInView = true;
+    const name = nameOf(this.#config.quorum(this.#log.document), from);
+    const text = `The message "${type}" from ${name} does not fit this node's state, and is ignored. If the cluster does not form or changes hang, restart ${name}.`;
+    this.#emit({ type: "note", code: "log-mismatch", text, node: from });
+  }
+
   /** Delivers loopback messages like those from other nodes. */
   #drainLoopback(): void {
     for (let handled = 0; this.#loopback.length > 0; handled += 1) {
@@ -269,10 +282,12 @@ class NodeKernel implements Kernel {
     const { self, quorum } = this.#config;
     const part = conflict.parts.find((ids) => ids.includes(self));
     const rivalry = rivalryOf(conflict, self, quorum(this.#log.document));
+    const mayContinue = conflict.firstContinues && part === conflict.parts[0];
+    assert(part !== undefined && (rivalry.waits || mayContinue), "only the first part of a divided view may act");
     this.#emit({ type: "note", code: "eras-conflict", text: rivalry.text });
     this.#carried.awaitsChoice = rivalry.waits;
 
-    this.#form({ ...view, members: view.members.filter(({ id }) => part?.includes(id)) }, rivalry);
+    this.#form({ ...view, members: view.members.filter(({ id }) => part.includes(id)) }, rivalry);
     for (const [from, state] of early) this.#receive(from, state);
   }
 
@@ -282,6 +297,7 @@ class NodeKernel implements Kernel {
     this.#view = view;
     this.#coordinator = coordinatorOf(view);
     this.#replication = undefined;
+    this.#hasDroppedInView = false;
     this.#log.dropWaiting();
 
     this.#formation = new Formation({
@@ -375,6 +391,13 @@ class NodeKernel implements Kernel {
     const coordinator = this.#coordinator;
     const proposer = this.#agreedView?.members.find((member) => member.id === view.id.proposer);
     assert(proposer !== undefined, "a view whose proposer is not a member");
+    if (primaryNumber > 0) {
+      const { position } = this.#log;
+      // A view that becomes primary later may have logged tentative changes since the offer.
+      const isOffered = tree === undefined || position.index === index;
+      assert(position.adoptedPrimary === primaryNumber && isOffered, "a primary view begins with its log on disk");
+    }
+
     // The parts of a divided view share its id, but not their status.
     this.#carried.lastView = rivalry?.waits ? undefined : { ...view.id, proposerIncarnation: proposer.incarnation };
     this.#carried.primarySinceMs = primaryNumber > 0 ? (this.#carried.primarySinceMs ?? this.#nowMs) : undefined;

@@ -37,6 +37,8 @@ export interface MembershipNetOptions {
   readonly votes?: (id: number) => WorkerConfig["votes"];
   /** The transport has its own views, which a test supplies through `input`. */
   readonly backendViews?: boolean;
+  /** The test forges datagrams, so the views of different nodes need not agree. */
+  readonly hasFaultyPeers?: boolean;
 }
 
 /** An observable action of a node. */
@@ -217,7 +219,10 @@ export class MembershipNet {
   }
 
   #note(node: NetNode, effect: NetEvent["effect"]): void {
-    if (effect.type === "view") this.#checkView(node, effect.view);
+    if (effect.type === "view") {
+      if (this.#options.hasFaultyPeers !== true) this.#checkView(node, effect.view);
+      node.view = effect.view;
+    }
     const event: NetEvent = { atMs: this.nowMs, node: node.id, effect };
     this.events.push(event);
     this.onEvent(event);
@@ -239,7 +244,6 @@ export class MembershipNet {
       }
     }
     node.viewNumber = view.id.number;
-    node.view = view;
   }
 
   #carry(from: number, to: number, link: number, datagram: Datagram): void {

@@ -5,6 +5,7 @@
 // its stream and the queued messages; on rejoining it gets a higher number, so stale fragments are never accepted.
 // Fragments that arrive before the view that admits their sender are buffered and delivered after that view.
 
+import { assert } from "../assert.ts";
 import type { Machine, Tick } from "../machine.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
@@ -213,6 +214,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (receiver !== undefined) {
       if (connection.member !== undefined) {
         for (const bytes of receiver.drain()) {
+          assert(receiver.from === connection.member, "a message is delivered only from the incarnation in the view");
           this.#out.push({ type: "deliver", from: peer, incarnation: receiver.from, bytes });
         }
       }

@@ -1,5 +1,6 @@
 // Receiving side of a channel stream: reorders fragments, reassembles messages and acknowledges.
 
+import { assert } from "../assert.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
@@ -74,6 +75,7 @@ export class Receiver {
   }
 
   #append(fragment: Fragment): void {
+    assert(fragment.sequence === this.#upTo + 1, "each fragment must be taken once, and in order");
     this.#upTo = fragment.sequence;
     this.#fragmentBytes += fragment.bytes.length;
     if (this.#fragmentBytes <= MAX_MESSAGE_BYTES) this.#fragments.push(fragment.bytes);

@@ -4,6 +4,7 @@
 // shrinks on loss, so an overflowing socket buffer is not flooded. Bursts are bounded, so heartbeats never queue behind
 // bulk data.
 
+import { assert } from "../assert.ts";
 import { backoff } from "../backoff.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
@@ -183,6 +184,7 @@ export class Sender {
     if (ack.upTo >= this.#nextSequence) return;
 
     const first = this.#unacked[0]?.fragment.sequence ?? this.#nextSequence;
+    assert(first + this.#unacked.length === this.#nextSequence, "a fragment must be kept until it is acknowledged");
     const done = Math.max(0, ack.upTo - first + 1);
     let newlyAcked = 0;
     for (let i = 0; i < done; i++) newlyAcked += this.#mark(this.#unacked[i]!, nowMs);

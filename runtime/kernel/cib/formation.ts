@@ -290,8 +290,9 @@ export class Formation {
     this.#heldOffer = undefined;
 
     if (this.#accepted !== undefined) {
-      // A second offer in this view changes only the number.
-      this.#accept({ ...this.#accepted, offer });
+      // A second offer in this view only gives a number to a view that had none.
+      if (this.#accepted.offer.primaryNumber > 0 || offer.founding !== undefined) this.#drop("catch-up");
+      else this.#accept({ ...this.#accepted, offer });
       return;
     }
 
@@ -315,6 +316,11 @@ export class Formation {
     this.#refetching = true;
     this.#heldOffer = offer;
     outlet.send(this.#deps.coordinator, { type: "fetch", view: view.id, after: EMPTY_POSITION, status: false });
+  }
+
+  /** Ignores a message of the coordinator that contradicts the protocol. */
+  #drop(type: KernelMessage["type"]): void {
+    this.#deps.outlet.drop(this.#deps.coordinator, type);
   }
 
   #refetched(message: MessageOf<"fetched">): void {
@@ -351,9 +357,14 @@ export class Formation {
     const { log, view } = this.#deps;
     const { offer } = accepted;
     // A node promises each number once.
-    if (offer.primaryNumber > 0 && offer.primaryNumber <= log.position.promisedPrimary) return;
+    const isPromised = offer.primaryNumber > 0 && offer.primaryNumber <= log.position.promisedPrimary;
+    const founded = isPromised ? undefined : withFounding(accepted);
+    if (founded === undefined) {
+      this.#drop("catch-up");
+      return;
+    }
 
-    this.#accepted = withFounding({ ...accepted, verdict: this.#verdictFor(accepted) });
+    this.#accepted = { ...founded, verdict: this.#verdictFor(accepted) };
     if (offer.primaryNumber > 0) {
       const members = incarnationsOf(view.members);
       log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
@@ -367,6 +378,11 @@ export class Formation {
     const { log, view } = this.#deps;
     const accepted = this.#accepted;
     if (accepted?.offer.primaryNumber !== primaryNumber || this.#adoptRequested >= primaryNumber) return;
+    if (this.#syncedSent !== primaryNumber) {
+      this.#drop("adopt");
+      return;
+    }
+
     this.#adoptRequested = primaryNumber;
     this.#reportEra(accepted.offer);
     for (const work of accepted.work) {
@@ -416,19 +432,23 @@ export class Formation {
     if (primaryNumber === undefined) return;
     const promised = primaryNumber === 0 || log.position.promisedPrimary === primaryNumber;
     if (promised && this.#syncedSent < primaryNumber) this.#sendSynced(primaryNumber);
-    if (primaryNumber > 0 && log.position.adoptedPrimary === primaryNumber && this.#adoptedSent < primaryNumber)
-      this.#sendAdopted(primaryNumber);
+    // The position alone does not show the adoption: a restored store may have the same number from its backup.
+    const isWritten = this.#adoptRequested === primaryNumber && !log.busy && !log.hasQueued;
+    if (isWritten && this.#adoptedSent < primaryNumber) this.#sendAdopted(primaryNumber);
   }
 
   #sendAdopted(primaryNumber: number): void {
-    const { outlet, view, coordinator } = this.#deps;
+    const { outlet, view, coordinator, log } = this.#deps;
+    assert(log.position.wholePrimary === primaryNumber, "an adoption is reported only once it is on disk");
     this.#adoptedSent = primaryNumber;
     this.#deps.adopted(primaryNumber);
     outlet.send(coordinator, { type: "adopted", view: view.id, primaryNumber });
   }
 
   #sendSynced(primaryNumber: number): void {
-    const { outlet, view, coordinator } = this.#deps;
+    const { outlet, view, coordinator, log } = this.#deps;
+    const isOnDisk = primaryNumber === 0 || log.position.promisedPrimary === primaryNumber;
+    assert(isOnDisk, "a promise is reported only once it is on disk");
     this.#syncedSent = primaryNumber;
     outlet.send(coordinator, { type: "synced", view: view.id, primaryNumber });
   }
@@ -437,6 +457,11 @@ export class Formation {
     const { view, coordinator } = this.#deps;
     const accepted = this.#accepted;
     if (accepted?.offer.primaryNumber !== primaryNumber || this.#establishedNumber === primaryNumber) return;
+    if (primaryNumber !== this.#adoptedSent) {
+      this.#drop("established");
+      return;
+    }
+
     const first = this.#establishedNumber === undefined;
     this.#establishedNumber = primaryNumber;
     const { verdict, offer, log, status } = accepted;
@@ -449,14 +474,14 @@ export class Formation {
 
 /**
  * Adds the first entry of a new era to the offered log, if there is one. Both are written as one snapshot, so that no
- * crash leaves one without the other.
+ * crash leaves one without the other. Undefined if the entry does not fit.
  */
-function withFounding(accepted: AcceptedOffer): AcceptedOffer {
+function withFounding(accepted: AcceptedOffer): AcceptedOffer | undefined {
   const { founding, primaryNumber } = accepted.offer;
   if (founding === undefined) return accepted;
 
   const founded = extendLog(accepted.log, { difference: "entries", entries: [founding] });
-  assert(typeof founded !== "string", "the first entry of an era does not fit the verified log");
+  if (typeof founded === "string") return undefined;
   const log = { ...founded.log, position: { ...founded.log.position, adoptedPrimary: primaryNumber } };
   return { ...accepted, log, work: [{ record: { record: "whole", snapshot: snapshotOf(log) } }] };
 }

@@ -163,7 +163,22 @@ export class DurableLog implements LogState {
     return this.#pendingWrite?.sinceMs;
   }
 
+  /** True if records wait for the next write. */
+  get hasQueued(): boolean {
+    return this.#queued.length > 0;
+  }
+
   enqueue(work: LogWrite): void {
+    // These rules are not asserted in `advance`, which also replays what a disk or a backup holds.
+    const { record } = work;
+    const { promisedPrimary } = this.position;
+    if (record.record === "promise") {
+      assert(record.primaryNumber > promisedPrimary, "a node promises only higher primary numbers, each once");
+    } else if (record.record === "adopt") {
+      assert(record.primaryNumber === promisedPrimary, "a log is adopted only under the number promised on disk");
+    } else if (record.record === "whole") {
+      assert(record.snapshot.position.promisedPrimary === promisedPrimary, "a snapshot must keep the node's promise");
+    }
     this.#queued.push(work);
   }
 

@@ -18,7 +18,7 @@ import type { CarriedState } from "./carried.ts";
 import type { Element } from "./element.ts";
 import { type EraRecords, foundingEntry, foundsEra, precedingEras } from "./founding.ts";
 import { type EraListener, isPartialStart } from "./later-era.ts";
-import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
+import { catchUpFor, compareLogs, type DurableLog, extendLog, type LogState } from "./log.ts";
 import type { Outlet } from "./replication.ts";
 import {
   EMPTY_POSITION,
@@ -106,6 +106,7 @@ export class Offering {
     if (lacking.length > 0) return;
 
     const best = holderOfBestLog(self, this.#states);
+    assert(this.#coversAllLogs(best), "the selected log must not be behind that of an intact member");
     const newest = holderOfNewestStatus(self, this.#states);
     this.#candidate = { log, status: statusOf(carried.published) };
     this.#fetching = { log: best !== self, status: newest !== self };
@@ -118,11 +119,21 @@ export class Offering {
     this.#offerWhenComplete();
   }
 
+  #coversAllLogs(holder: NodeId): boolean {
+    const held = this.#states.get(holder)?.position ?? EMPTY_POSITION;
+    return [...this.#states.values()].every(
+      ({ position }) => !position.intact || (held.intact && compareLogs(held, position) >= 0),
+    );
+  }
+
   /** Takes a fetched log or status into the candidate. If the entries do not fit, fetches a snapshot instead. */
   fetched(from: NodeId, message: MessageOf<"fetched">): void {
     const candidate = this.#candidate;
     const fetching = this.#fetching;
-    if (candidate === undefined || fetching === undefined || this.#offered !== undefined) return;
+    if (candidate === undefined || fetching === undefined || !(fetching.log || fetching.status)) {
+      this.#deps.outlet.drop(from, "fetched");
+      return;
+    }
 
     if (message.log !== undefined && fetching.log) {
       const extended = extendLog(this.#deps.log, message.log);
@@ -264,6 +275,11 @@ export class Offering {
    * Begins an offer, and returns its primary number: 0 if the view is not primary, or the one that the arbiter granted.
    */
   #assignNumber(verdict: QuorumVerdict, candidate: Candidate): number {
+    assert(!verdict.quorate || this.#deps.rivalry?.waits !== true, "a view that yields to a rival era must not act");
+    assert(
+      !verdict.quorate || this.#start === undefined,
+      "a start must not act while it listens for or hears a later era",
+    );
     const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
     const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber(candidate)) : 0;
     this.#offered = { primaryNumber, synced: new Set(), adopted: new Set() };

@@ -8,7 +8,7 @@ import { indexOfChild, spliceChildren } from "./child-index.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
 import type { Element } from "./element.ts";
 import { withAttributes } from "./element.ts";
-import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
+import { compareVersions, durableDocument, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
 export function makePatchset(before: Element, after: Element): Patchset {
   return { source: versionOf(before), target: versionOf(after), changes: diffElements(before, after) };
@@ -78,6 +78,30 @@ export function durablePart(patchset: Patchset): Patchset {
 export function isDurableChange(change: CibChange): boolean {
   if (change.path.length === 0 && change.operation === "create") return change.element.name !== "status";
   return isDurablePath(change.path);
+}
+
+const VERSION_ATTRIBUTES = ["admin_epoch", "epoch", "num_updates"];
+
+/** True if the patchset leaves the durable document as it is. */
+export function isStatusOnly({ source, target, changes }: Patchset): boolean {
+  const setsVersion = (change: CibChange) =>
+    change.operation === "modify" &&
+    change.path.length === 0 &&
+    change.unset.length === 0 &&
+    Object.keys(change.set).every((name) => VERSION_ATTRIBUTES.includes(name));
+  const keepsEpoch = source.adminEpoch === target.adminEpoch && source.epoch === target.epoch;
+  return keepsEpoch && changes.every((change) => !isDurableChange(change) || setsVersion(change));
+}
+
+/**
+ * Whether the durable part of a patchset that fits `cib` also fits its durable document. Only the changes to the root
+ * and its list of children are tried, because the configuration is the same in both.
+ */
+export function fitsDurableDocument(cib: Element, patchset: Patchset): boolean {
+  const isAtRoot = ({ path, operation }: CibChange) =>
+    path.length === 0 || (path.length === 1 && (operation === "delete" || operation === "move"));
+  const atRoot = durablePart({ ...patchset, changes: patchset.changes.filter(isAtRoot) });
+  return applyPatchset(durableDocument(cib), atRoot).ok;
 }
 
 /** The changes to one element and its descendants. */

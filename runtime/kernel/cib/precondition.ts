@@ -1,6 +1,7 @@
 // The coordinator's check of a request against the changes since its base version. The request is applied to the newest
 // CIB, rebased onto it, or refused as stale (concurrent-writes.md).
 
+import { assert } from "../assert.ts";
 import type { ChangeRequest, CibVersion, LogEntry } from "../messages.ts";
 import { isByAgent } from "./authors.ts";
 import { applyEdits, type EditResult } from "./edits.ts";
@@ -39,6 +40,7 @@ export function applyRequest(head: Element, request: ChangeRequest, log: HeadLog
   if (!edited.ok) return edited;
   if (origin === undefined) return stale("The configuration");
 
+  assert(isSameConfiguration(base, versionOf(origin)), "a change is rebased from the version that its author has seen");
   const rebased = rebase({ base: origin, wanted: edited.cib, head }, edits);
   if ("conflict" in rebased) return stale(rebased.conflict);
   return { ok: true, cib: withConfiguration(edited.cib, rebased.configuration) };

@@ -9,6 +9,7 @@
 
 import { assert } from "../assert.ts";
 import type { EventCode } from "../event-codes.ts";
+import { MESSAGE_LIMITS } from "../limits.ts";
 import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type {
@@ -31,8 +32,15 @@ import { diffElements } from "./diff.ts";
 import { isStatusEdit } from "./edits.ts";
 import { childNamed, type Element, withAttributes } from "./element.ts";
 import type { DurableLog, LogWrite } from "./log.ts";
-import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
-import { applyRequest } from "./precondition.ts";
+import {
+  applyPatchset,
+  durablePart,
+  fitsDurableDocument,
+  isDurableChange,
+  isStatusOnly,
+  stampPatchset,
+} from "./patchset.ts";
+import { applyRequest, isSameConfiguration } from "./precondition.ts";
 import { recordCompleted } from "./recent-requests.ts";
 import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { mayAppendTentatively } from "./tentative.ts";
@@ -58,6 +66,8 @@ export interface Outlet {
   refuse(code: EventCode, text: string): void;
   /** Reports that this node missed or could not apply an entry of the view. */
   fallBehind(text: string): void;
+  /** Counts and reports a message that contradicts the protocol, and so is ignored. */
+  drop(from: NodeId, type: KernelMessage["type"]): void;
 }
 
 export interface ProposedChange {
@@ -253,17 +263,20 @@ export class Replication {
   ):
     | { readonly edited: Element; readonly changes: readonly CibChange[]; readonly durable: boolean }
     | ConfigurationProblem {
-    if (!this.#mayLog(request) && request.edits.some((edit) => !isStatusEdit(edit))) {
-      // Refused even as a no-op, because the local configuration may be uncommitted.
-      const reason = withoutRecoveryAtStart(this.#obstacle, this.#deps.view);
-      return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
-    }
+    // Refused even as a no-op, because the local configuration may be uncommitted.
+    if (!this.#mayLog(request) && request.edits.some((edit) => !isStatusEdit(edit))) return this.#noQuorum();
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
       return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are already pending. Try again later.` };
     }
 
     const edited = applyRequest(previous, request, { log: this.#deps.log, uncommitted: this.#pending });
     if (!edited.ok) return { code: edited.code, text: edited.reason };
+    const isCurrent = request.base === undefined || isSameConfiguration(request.base, versionOf(previous));
+    assert(
+      isCurrent || request.tolerates !== undefined,
+      "a change must not pass over others that it does not tolerate",
+    );
+
     const next = this.#deps.guard?.({ request, from, previous, next: edited.cib, epochMs }) ?? edited.cib;
     if ("code" in next) return next;
 
@@ -273,12 +286,18 @@ export class Replication {
     if (!fitsOneMessage(changes)) return { code: "too-large", text: TOO_MANY_CHANGES };
 
     const durable = changes.some(isDurableChange);
+    if (durable && !this.#mayLog(request)) return this.#noQuorum();
     const problems = durable ? this.#deps.validate(next, previous) : [];
     const [first] = problems;
     if (first === undefined) return { edited: next, changes, durable };
     const reported = problems.slice(0, MAX_PROBLEMS_REPORTED).map((problem) => problem.text);
     const more = problems.length > reported.length ? ` And ${problems.length - reported.length} more.` : "";
     return { code: first.code, text: `${reported.join(" ")}${more}` };
+  }
+
+  #noQuorum(): ConfigurationProblem {
+    const reason = withoutRecoveryAtStart(this.#obstacle, this.#deps.view);
+    return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
   }
 
   /** True if the CIB would become too large to send to a joining member. */
@@ -293,11 +312,16 @@ export class Replication {
 
   /** Appends an entry on the coordinator, and queues it for the other members. */
   #order(from: NodeId, entry: LogEntry): void {
-    const { view, digestOf } = this.#deps;
+    const { view, digestOf, log, recentStatus } = this.#deps;
+    const { requestId, who, why } = entry;
+    const isRepeated = this.#openIds.has(requestId) || log.recent.has(requestId) || recentStatus.has(requestId);
+    assert(!isRepeated, "a request must be applied only once");
+    assert(Math.max(who.length, why.length) <= MESSAGE_LIMITS.textCharacters, "an entry's texts must fit a message");
+
     const pending = this.#accept(this.#sequence + 1, entry);
     if (pending === undefined) return;
-    this.#openIds.set(entry.requestId, pending);
-    this.#respondAt(pending.sequence, from, entry.requestId, entry.patchset.target);
+    this.#openIds.set(requestId, pending);
+    this.#respondAt(pending.sequence, from, requestId, entry.patchset.target);
     this.#commitWhatIsStored();
     const digest = pending.sequence % DIGEST_EVERY_ENTRIES === 0 ? digestOf(durableDocument(pending.tree)) : undefined;
     this.#batcher.add({ type: "append", view: view.id, sequence: pending.sequence, entry, ...given({ digest }) });
@@ -325,6 +349,10 @@ export class Replication {
       );
       return;
     }
+    if (!this.#continuesLog(message.entry)) {
+      this.#fallBehind(`Change ${message.sequence} of the view does not continue the log here.`);
+      return;
+    }
     const pending = this.#accept(message.sequence, message.entry);
     if (pending === undefined) return;
     if (message.digest !== undefined && message.digest !== digestOf(durableDocument(pending.tree))) {
@@ -333,6 +361,13 @@ export class Replication {
     }
     if (message.more !== true) this.#write();
     this.commit(message.committed);
+  }
+
+  /** True if a received entry keeps the log on disk in step with the head. */
+  #continuesLog({ durable, primaryNumber, index, patchset }: LogEntry): boolean {
+    if (!durable) return isStatusOnly(patchset);
+    const isNext = primaryNumber > 0 && primaryNumber === this.#primaryNumber && index === this.#index + 1;
+    return isNext && fitsDurableDocument(this.#head, patchset);
   }
 
   #write(): void {
@@ -358,6 +393,7 @@ export class Replication {
     this.#head = patched.cib;
     this.#pending.push(pending);
     if (entry.durable) {
+      assert(this.#primaryNumber > 0 || this.#takesTentative, "only a primary view may change the configuration");
       this.#index = entry.index;
       const stripped = { ...entry, patchset: durablePart(entry.patchset) };
       this.#unwritten.push({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
@@ -377,8 +413,13 @@ export class Replication {
   }
 
   #sendStored(sequence: number): void {
-    const { outlet, coordinator, view } = this.#deps;
+    const { outlet, coordinator, view, log } = this.#deps;
     assert(this.#storedSent < sequence && sequence <= this.#sequence, `entry ${sequence} acknowledged out of order`);
+    const entry = this.#pending[sequence - this.committedSequence - 1]?.entry;
+    assert(
+      entry !== undefined && entry.index <= log.position.index,
+      "an entry is acknowledged only once it is on disk",
+    );
     this.#storedSent = sequence;
     outlet.send(coordinator, { type: "stored", view: view.id, sequence });
   }
@@ -399,17 +440,38 @@ export class Replication {
       if (entry.durable && sequence > storedByAll) break;
       upTo = sequence;
     }
-    this.commit(upTo);
+    this.#commit(upTo);
+  }
+
+  /** The coordinator's commit, on a member. It cannot include an entry that this member has not acknowledged. */
+  commit(sequence: number): void {
+    if (this.#behind) return;
+    for (const pending of this.#pending) {
+      if (pending.sequence > sequence) break;
+      if (!pending.entry.durable || pending.sequence <= this.#storedSent) continue;
+      this.#deps.outlet.drop(this.#deps.coordinator, "commit");
+      return;
+    }
+    this.#commit(sequence);
+  }
+
+  /** True if the entry is on this node's disk and, as far as this node must check, on those of all members. */
+  #isStored({ sequence, entry }: PendingEntry): boolean {
+    const { self, coordinator, view, log } = this.#deps;
+    if (entry.index > log.position.index) return false;
+    return self !== coordinator || view.members.every(({ id }) => sequence <= (this.#storedBy.get(id) ?? 0));
   }
 
   /** Publishes all entries up to `sequence`. */
-  commit(sequence: number): void {
+  #commit(sequence: number): void {
     if (this.#behind) return;
     let done = 0;
     for (const pending of this.#pending) {
       if (pending.sequence > sequence) break;
       done += 1;
-      if (!pending.entry.durable) this.#rememberStatus(pending.entry);
+      if (pending.entry.durable)
+        assert(this.#isStored(pending), "a change commits only when all members have stored it");
+      else this.#rememberStatus(pending.entry);
       this.#openIds.delete(pending.entry.requestId);
     }
     const last = this.#pending[done - 1];

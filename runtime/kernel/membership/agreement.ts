@@ -4,7 +4,7 @@
 // grow, and a higher view that this node never accepted is one that excludes it.
 
 import type { Accept, MemberRef } from "./datagram.ts";
-import type { NodeId, View, ViewId } from "./view.ts";
+import { compareViewIds, type NodeId, type View, type ViewId } from "./view.ts";
 
 /** How many accepted view ids are remembered. Forgetting one only makes the node leave a view and rejoin. */
 const MAX_ACCEPTED = 64;
@@ -51,7 +51,7 @@ export class Agreement {
   awaited: AcceptedProposal | undefined;
   /** The proposals that are not answered yet: one per proposer, newest last. */
   held: HeldProposal[] = [];
-  #accepted: ViewId[] = [];
+  #accepted: Pick<HeldProposal, "id" | "members">[] = [];
 
   constructor(promised: number) {
     this.promised = promised;
@@ -61,15 +61,22 @@ export class Agreement {
     return Math.max(this.promised, promisedByOthers) + 1;
   }
 
-  /** Records that this node has accepted a view id. A proposer accepts its own. */
-  promise(id: ViewId): void {
+  /** Records that this node has accepted a proposal. A proposer accepts its own. */
+  promise(id: ViewId, members: readonly MemberRef[]): void {
     this.promised = Math.max(this.promised, id.number);
-    this.#accepted.push(id);
+    this.#accepted.push({ id, members });
     if (this.#accepted.length > MAX_ACCEPTED) this.#accepted.shift();
   }
 
   hasAccepted(id: ViewId): boolean {
-    return this.#accepted.some((accepted) => accepted.number === id.number && accepted.proposer === id.proposer);
+    return this.#accepted.some((accepted) => compareViewIds(accepted.id, id) === 0);
+  }
+
+  /** True if this node has accepted the view's id, and for these members. */
+  hasAcceptedView(view: View): boolean {
+    return this.#accepted.some(
+      ({ id, members }) => compareViewIds(id, view.id) === 0 && sameMembers(members, view.members),
+    );
   }
 
   /** Holds a proposal for a later answer. A repeated proposal of the same members keeps its original time. */
@@ -90,12 +97,12 @@ export class Agreement {
     this.own = undefined;
     this.awaited = undefined;
     this.held = this.held.filter((held) => held.id.number > view.id.number);
-    this.#accepted = this.#accepted.filter((id) => id.number > view.id.number);
+    this.#accepted = this.#accepted.filter(({ id }) => id.number > view.id.number);
   }
 
   /** Forgets all proposals of a proposer that has restarted, because it may reuse their numbers. */
   forgetProposer(proposer: NodeId): void {
-    this.#accepted = this.#accepted.filter((id) => id.proposer !== proposer);
+    this.#accepted = this.#accepted.filter(({ id }) => id.proposer !== proposer);
     this.held = this.held.filter((held) => held.id.proposer !== proposer);
     if (this.awaited?.id.proposer === proposer) this.awaited = undefined;
   }

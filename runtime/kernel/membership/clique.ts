@@ -2,6 +2,7 @@
 // all linked. The clique with the most votes wins. Its voters are chosen first, so nodes without a vote never decide
 // who stays. Deterministic, so nodes with the same graph agree.
 
+import { assert } from "../assert.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { NodeId } from "./view.ts";
 
@@ -56,6 +57,8 @@ export function chooseClique({ order, linked, sharesView }: CliqueGraph, voting:
       if (voters.some((voter) => sharesView(order[voter]!, order[index]!))) weights[index] = size;
 
     const clique = [...voters, ...heaviestClique(others, adjacent, weights)];
+    const isConnected = clique.every((a) => clique.every((b) => a === b || adjacent[a * size + b] === 1));
+    assert(isConnected, "all nodes of a chosen view must reach each other");
     if (clique.some((index) => order[index] === self)) return clique.map((index) => order[index]!);
     const taken = new Set(clique);
     remaining = remaining.filter((index) => !taken.has(index));

@@ -41,7 +41,7 @@ const JOIN_LIMIT_MS = 100;
 const MAX_SETTLE_ROUNDS = 8;
 
 export class Membership implements Machine<MembershipInput, MembershipEffect> {
-  /** Count of datagrams dropped: from unknown nodes, earlier incarnations, or nodes that left. */
+  /** Count of datagrams dropped: from unknown nodes, earlier incarnations or nodes that left, or against the protocol. */
   dropped = 0;
   readonly brokenLinks: BrokenLinks;
   readonly #config: MembershipConfig;
@@ -87,6 +87,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       send: (to, datagram) => this.#sendOnAllLinks(to, datagram),
       install: (view, nowMs) => this.#install(view, nowMs),
       note: (code, text, node) => this.#note(code, text, node),
+      drop: () => this.dropped++,
     });
     const isSettled = () => this.#table.isSettled() && this.#negotiation.isSettled;
     this.#backend =

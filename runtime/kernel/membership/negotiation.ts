@@ -5,6 +5,7 @@
 // ones, and the one that is accepted and `awaited`. targets.ts chooses the view to aim for, and acceptance.ts says
 // which proposal is accepted.
 
+import { assert } from "../assert.ts";
 import type { EventCode } from "../event-codes.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
 import { isAcceptable } from "./acceptance.ts";
@@ -40,6 +41,8 @@ export interface NegotiationPort {
   readonly send: (to: NodeId, datagram: Datagram) => void;
   readonly install: (view: View, nowMs: number) => void;
   readonly note: (code: EventCode, text: string, node?: NodeId) => void;
+  /** Counts a datagram that contradicts the protocol. */
+  readonly drop: () => void;
 }
 
 export interface NegotiationConfig {
@@ -222,7 +225,7 @@ export class Negotiation {
     let promised = 0;
     for (const { id } of members) promised = Math.max(promised, this.#table.peers.get(id)?.promised ?? 0);
     const id = { number: this.#agreement.nextNumber(promised), proposer: this.#config.self };
-    this.#agreement.promise(id);
+    this.#agreement.promise(id, members);
     this.#agreement.awaited = undefined;
     const retryAtMs = nowMs + this.retryMs;
     const own: OwnProposal = { id, members, accepts: new Map(), raises, superseded: false, retries: 0, retryAtMs };
@@ -242,8 +245,8 @@ export class Negotiation {
   installAlone(nowMs: number): void {
     const { self, incarnation, featureLevel } = this.#config;
     const id = { number: this.#agreement.nextNumber(0), proposer: self };
-    this.#agreement.promise(id);
     const alone: ViewMember = { id: self, incarnation, featureLevel, ...this.chain };
+    this.#agreement.promise(id, [alone]);
     this.#table.recordDepartures([alone]);
     const departures = listDepartures(this.#table.departures, [alone]);
     this.#finish({ id, members: [alone], departures, ...this.#backendQuorum([]) }, nowMs);
@@ -261,6 +264,11 @@ export class Negotiation {
   }
 
   #finish(view: View, nowMs: number): void {
+    const { number } = view.id;
+    // A peer can announce a number so high that adding one has no effect.
+    assert(number > this.#table.view.id.number || !Number.isSafeInteger(number), "view numbers must grow");
+    assert(this.#agreement.hasAcceptedView(view), "a node installs only a view that it has accepted");
+
     this.#shrink = { kind: "none" };
     this.#grow = undefined;
     this.#renewing = false;
@@ -303,7 +311,8 @@ export class Negotiation {
       return;
     }
     if (!members.some((member) => member.id === self && member.incarnation === incarnation)) return;
-    if (this.#agreement.hasAccepted(id)) this.#sendAccept(id, members);
+    if (!isWellFormed(proposal)) this.#port.drop();
+    else if (this.#agreement.hasAccepted(id)) this.#sendAccept(id, members);
     else if (id.number <= this.#agreement.promised) this.#refuse(id);
     else {
       this.#agreement.hold(id, members, nowMs);
@@ -337,7 +346,7 @@ export class Negotiation {
   }
 
   #accept(held: HeldProposal, nowMs: number): void {
-    this.#agreement.promise(held.id);
+    this.#agreement.promise(held.id, held.members);
     this.#agreement.own = undefined;
     const before = this.#agreement.awaited;
     const awaited: AcceptedProposal = {
@@ -385,6 +394,7 @@ export class Negotiation {
     const members: ViewMember[] = [];
     for (const member of own.members) {
       const accept = own.accepts.get(member.id);
+      assert(accept !== undefined || member.id === self, "a view is installed only after all members have accepted it");
       if (accept === undefined) members.push({ id: self, incarnation, featureLevel, ...this.chain });
       else {
         const { primaryNumber, seniority } = accept.chain;
@@ -442,7 +452,9 @@ export class Negotiation {
     const isNew = view.id.number > this.#table.view.id.number && this.#agreement.hasAccepted(view.id);
     if (!isNew) return;
     if (!view.members.some((member) => member.id === self && member.incarnation === incarnation)) return;
-    this.#finish(view, nowMs);
+    // Only this node knows when all have accepted its own proposal.
+    if (view.id.proposer === self || !this.#agreement.hasAcceptedView(view)) this.#port.drop();
+    else this.#finish(view, nowMs);
   }
 
   /**
@@ -478,6 +490,12 @@ export class Negotiation {
   #retryDelayMs(retries: number): number {
     return retries > MAX_FAST_RETRIES ? this.#config.heartbeatIntervalMs : this.retryMs;
   }
+}
+
+/** True if the members include the proposer, and are sorted by id without repetition. */
+function isWellFormed({ id, members }: Propose): boolean {
+  const isSorted = members.every((member, at) => member.id > (members[at - 1]?.id ?? Number.NEGATIVE_INFINITY));
+  return isSorted && members.some((member) => member.id === id.proposer);
 }
 
 function sameId(a: View["id"], b: View["id"]): boolean {

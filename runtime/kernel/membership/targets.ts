@@ -4,6 +4,7 @@
 // A clique is a set of nodes that all reach each other (clique.ts). A peer "shows" the view that its heartbeats name. A
 // voter is a node with a vote.
 
+import { assert } from "../assert.ts";
 import { chooseClique, type Voting, votesIn } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { Peer } from "./peers.ts";
@@ -119,6 +120,8 @@ export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefine
   for (let rounds = candidates.length; rounds >= 0; rounds--) {
     const chosen = bestGrowth(graph, candidates);
     if (chosen === undefined) return undefined;
+    const gainsVotes = votesIn(graph, chosen) > votesIn(graph, view.members);
+    assert(gainsVotes || droppedMembers(view, chosen).length === 0, "a join may cost members only if it gains votes");
     const unwilling = unwillingGroups(graph, chosen, groups);
     if (unwilling.size === 0) return chosen;
     candidates = candidates.filter(({ id }) => !unwilling.has(groupOf(graph, id)));

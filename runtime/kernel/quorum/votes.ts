@@ -12,6 +12,7 @@
 // A store is the copy of the log on one disk, and is intact unless it is new, damaged or restored. An override is the
 // operator's acceptance of data loss (recovery.ts). README.md has the argument for each mechanism.
 
+import { assert } from "../assert.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { configuredVotes, type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import { hasLastSurvivor, type Resumption, resumptionOf } from "./last-survivor.ts";
@@ -67,6 +68,10 @@ export function evaluateQuorum(
   const blocking = missing.filter((member) => member.account === "unaccounted");
   const quorate = obstacle === undefined && !backendRefuses;
   const primary = quorate && blocking.length === 0;
+  assert(!quorate || byOverride || excludesOthers(config, count, arbiter), "quorum needs a majority, or a won tie");
+  const isMajority = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
+  const mayAct = ({ account }: MissingMember) => account === "unaccounted" || (account === "outvoted" && !isMajority);
+  assert(!primary || !missing.some(mayAct), "a view is primary only if no member of the previous one can act");
 
   // The explanation for operators.
   const firstStart = startBlocker === undefined ? undefined : firstStartReason(config, view, states);
@@ -91,6 +96,14 @@ export function evaluateQuorum(
     ...(recovered && { survivors }),
     missing,
   };
+}
+
+/** True if the view has over half of the expected votes, or half of them and a rule that decides ties. */
+function excludesOthers(config: EffectiveQuorum, count: VoteCount, arbiter: QuorumVerdict["arbiter"]): boolean {
+  const { twoNode, tieBreaker, deviceVotes } = config;
+  const decidesTies = arbiter === "granted" || twoNode || tieBreaker !== undefined || deviceVotes !== undefined;
+  const doubled = 2 * (count.votes + count.device);
+  return decidesTies ? doubled >= count.expectedVotes : doubled > count.expectedVotes;
 }
 
 /**

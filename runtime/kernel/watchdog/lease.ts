@@ -124,7 +124,7 @@ export class WatchdogLease {
     if (nowMs >= this.#feedMs) {
       this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS_PER_TIMEOUT;
       const isHarmless = held || terms.idle;
-      if (isHarmless && !this.#resetRequested) effects.push({ type: "feed" });
+      if (isHarmless && !this.#resetRequested) effects.push(this.#feed(terms, nowMs));
     }
 
     const reported = this.#reported;
@@ -142,6 +142,11 @@ export class WatchdogLease {
       effects.push({ type: "watchdog", ...this.#reported });
     }
     return effects;
+  }
+
+  #feed(terms: WatchdogTerms, nowMs: number): LeaseEffect {
+    assert(terms.idle || this.#isHeld(terms, nowMs), "a node that runs resources feeds its watchdog only with a lease");
+    return { type: "feed" };
   }
 
   #requestLeases(view: View, nowMs: number): LeaseEffect[] {

@@ -2,14 +2,20 @@
 
 import { insert, replace } from "./patch.ts";
 
+/** For a bug that an assertion would stop before a checker can see its effect. */
+const UNASSERTED = insert("kernel/assert.ts", "if (!condition)", "return;");
+
 export const KERNEL_PATCHES = {
   "ack-before-persist": [
+    UNASSERTED,
     insert("kernel/cib/replication.ts", "after: durableDocument(patched.cib) });«»", "this.#sendStored(sequence);"),
   ],
   "ack-by-coordinator-alone": [
+    UNASSERTED,
     replace("kernel/cib/replication.ts", "this.#storedBy.get(«member.id») ?? 0);", "this.#deps.self"),
   ],
   "adopt-not-persisted": [
+    UNASSERTED,
     replace(
       "kernel/cib/formation.ts",
       'log.enqueue({ record: { record: "adopt", primaryNumber } })',
@@ -17,15 +23,22 @@ export const KERNEL_PATCHES = {
     ),
   ],
   "promise-not-persisted": [
+    UNASSERTED,
     insert(
       "kernel/cib/formation.ts",
       'log.enqueue({ record: { record: "promise"',
       "return this.#sendSynced(offer.primaryNumber);",
     ),
   ],
-  "client-table-lost": [replace("kernel/cib/replication.ts", "log.recent.get(request.id)", "undefined")],
-  "open-requests-forgotten": [replace("kernel/cib/replication.ts", "this.#openIds.get(request.id)", "undefined")],
-  "coordinators-log-wins": [replace("kernel/cib/offering.ts", "holderOfBestLog(self, this.#states)", "self")],
+  "client-table-lost": [UNASSERTED, replace("kernel/cib/replication.ts", "log.recent.get(request.id)", "undefined")],
+  "open-requests-forgotten": [
+    UNASSERTED,
+    replace("kernel/cib/replication.ts", "this.#openIds.get(request.id)", "undefined"),
+  ],
+  "coordinators-log-wins": [
+    UNASSERTED,
+    replace("kernel/cib/offering.ts", "holderOfBestLog(self, this.#states)", "self"),
+  ],
   "old-data-unchecked": [
     replace("kernel/cib/formation.ts", "this.#deps.digestOf(extended.log.document) === offer.digest", "true"),
     replace(
@@ -57,7 +70,7 @@ export const KERNEL_PATCHES = {
     ),
   ],
   "damaged-store-votes": [replace("kernel/quorum/votes.ts", "state?.intact === true || override", "true")],
-  "quorum-off-by-one": [replace("kernel/quorum/effective.ts", "counted.quorumVotes", "$& - 1")],
+  "quorum-off-by-one": [UNASSERTED, replace("kernel/quorum/effective.ts", "counted.quorumVotes", "$& - 1")],
   "quorum-of-the-living": [
     replace("kernel/quorum/effective.ts", "configured ?? nodeVotes", "view?.members.length ?? $&"),
   ],
@@ -66,7 +79,15 @@ export const KERNEL_PATCHES = {
   "any-node-resumes": [
     replace("kernel/quorum/last-survivor.ts", "isAlone(state)", "state.promisedMembers.length !== 1 || $&"),
   ],
-  "stale-view-accepted": [replace("kernel/membership/negotiation.ts", "if (!«isNew») return;", "true")],
+  "stale-view-accepted": [
+    UNASSERTED,
+    replace("kernel/membership/negotiation.ts", "if (!«isNew») return;", "true"),
+    replace(
+      "kernel/membership/negotiation.ts",
+      "view.id.proposer === self || !this.#agreement.hasAcceptedView(view)",
+      "false",
+    ),
+  ],
   "tie-broken-by-each": [
     replace("kernel/kernel.ts", "coordinatorOf(view)", "faulty.selfishCoordinator(view, this.#config.self)"),
   ],
@@ -74,14 +95,18 @@ export const KERNEL_PATCHES = {
     replace("kernel/quorum/effective.ts", "view !== undefined && hasRunningMember(view)", "true"),
   ],
   "duplicate-piece-taken": [
+    UNASSERTED,
     insert(
       "kernel/channel/receiver.ts",
       "if (sequence <= this.#upTo ||",
       "if (sequence <= this.#upTo) this.#append(fragment);",
     ),
   ],
-  "survivor-does-not-wait": [replace("kernel/quorum/votes.ts", "outvoted && !config.pair?.includes(id)", "true")],
-  "watchdog-always-fed": [replace("kernel/watchdog/lease.ts", "held || terms.idle", "true")],
+  "survivor-does-not-wait": [
+    UNASSERTED,
+    replace("kernel/quorum/votes.ts", "outvoted && !config.pair?.includes(id)", "true"),
+  ],
+  "watchdog-always-fed": [UNASSERTED, replace("kernel/watchdog/lease.ts", "held || terms.idle", "true")],
   "fsync-skipped": [replace("node/store/store.ts", "«await file.sync()»; this.#end +=", "undefined")],
   "snapshot-not-synced": [replace("node/store/store.ts", "header.bytes.length); «await file.sync()»", "undefined")],
   "checksum-unchecked": [

@@ -85,6 +85,24 @@ test("a restore on a minority is dropped", () => {
   assert.match(cluster.node(1).notes.join(), /^restore-dropped/);
 });
 
+test("a restored node adopts the log even if its backup has the view's primary number", () => {
+  const cluster = running({ persistMs: (id) => (id === 3 ? 3 : 1) });
+  restore(cluster, 3);
+  const { log } = cluster.node(3).disk;
+  log.position = { ...log.position, adoptedPrimary: 2, wholePrimary: 2 };
+  cluster.start(3);
+  const intactWhenReported: boolean[] = [];
+  cluster.onEffect = ({ id }, effect) => {
+    const reports = id === 3 && effect.type === "send" && effect.message.type === "adopted";
+    if (reports) intactWhenReported.push(log.position.intact);
+  };
+  cluster.view([1, 2, 3]);
+  cluster.run(20);
+
+  assert.equal(cluster.node(3).kernel.standing?.primaryNumber, 2);
+  assert.deepEqual(intactWhenReported, [true]);
+});
+
 test("a restored node advises the recovery on the node that has the configuration", () => {
   const cluster = running();
   restore(cluster, 1);

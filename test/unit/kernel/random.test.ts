@@ -57,6 +57,7 @@ class Scenario {
       persistMs: () => 1 + Math.floor(random() * 4 * this.slow),
     });
     this.cluster.onEffect = (node, effect) => {
+      assert.equal(node.kernel.dropped, 0, "a correct message was dropped");
       if (effect.type === "answer") this.checkAnswer(node, effect.requestId, effect.outcome.outcome);
       if (effect.type === "cib") this.checkShown(node, effect.cib);
       if (effect.type !== "standing" || !effect.standing.primary) return;
