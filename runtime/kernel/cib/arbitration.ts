@@ -2,7 +2,7 @@
 // denial.
 //
 // The arbiter is a register at a third site, which decides whether a view with exactly half of the votes has quorum
-// (../quorum/README.md). An offer is what the coordinator proposes to the members of a new view (offering.ts).
+// (../quorum/README.md).
 
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";

@@ -9,8 +9,8 @@
 //
 // The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
 //
-// A primary view is one that may commit changes. A store is the copy of the log on one disk. A view is "divided" if its
-// members come from eras that cannot be ordered (../quorum/eras.md). messages.ts lists the messages in order.
+// A view is "divided" if its members come from eras that cannot be ordered (../quorum/eras.md). messages.ts lists the
+// messages in order.
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";

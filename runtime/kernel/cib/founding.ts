@@ -1,8 +1,8 @@
 // The part of view formation that concerns eras: what a member reports, whether the view founds one, and its first
 // entry.
 //
-// An era is an unbroken chain of primary views. A view that may lack an acknowledged change, after a restore or a
-// recovery, founds a new one. "The founding" in ../quorum/eras.md explains how.
+// A view that may lack an acknowledged change, after a restore or a recovery, founds a new era. "The founding" in
+// ../quorum/eras.md explains how.
 
 import type { NodeId, View } from "../membership/view.ts";
 import type { EraReport, LogEntry } from "../messages.ts";

@@ -1,8 +1,7 @@
 // Keeps nodes that have missed a recovery or a restore from acting in their old era. A view that would start the
 // cluster without some node first listens for a later era, and has no quorum while it hears one.
 //
-// An era is an unbroken chain of primary views, with its own range of primary numbers. "The return of an earlier era"
-// in ../quorum/eras.md has the argument.
+// "The return of an earlier era" in ../quorum/eras.md has the argument.
 
 import type { View } from "../membership/view.ts";
 import { hasRunningMember } from "../quorum/effective.ts";

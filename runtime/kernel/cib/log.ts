@@ -2,9 +2,6 @@
 //
 // The state of a `DurableLog` advances only when the disk has confirmed a write. Records queued during a write go into
 // the next one.
-//
-// A primary view is one that may commit changes, and its primary number is like a term in Raft. A member first
-// "promises" that number on disk, and then "adopts" the view's log under it (formation.ts).
 
 import { assert } from "../assert.ts";
 import type {

@@ -3,8 +3,6 @@
 //
 // The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so
 // a refusal from a later non-primary view is ignored.
-//
-// A primary view is one that may commit configuration changes.
 
 import type { ErrorCode } from "../error-codes.ts";
 import { MESSAGE_LIMITS } from "../limits.ts";

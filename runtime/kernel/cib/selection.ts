@@ -1,8 +1,7 @@
 // Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every
 // member can verify the offer.
 //
-// The offer is what the coordinator proposes for the view (formation.ts). A store is the copy of the log on one disk.
-// It is "displaced" if its era or backup has lost against another (../quorum/era-choice.ts).
+// A store is "displaced" if its era or backup has lost against another (../quorum/era-choice.ts).
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";

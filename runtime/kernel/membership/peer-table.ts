@@ -4,7 +4,7 @@
 // drops its earlier incarnation first), a member that moved to a view without this node, and a node that still shows a
 // view which this node has left.
 //
-// A peer "shows" the view that its heartbeats name. An incarnation is one run of a node's process.
+// A peer "shows" the view that its heartbeats name.
 
 import { combineVotes, sameVotes } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";

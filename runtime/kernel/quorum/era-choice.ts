@@ -1,9 +1,7 @@
 // Decides which stores count in a view whose members come from different eras or backups. A pure function of their
 // states, so all members agree. eras.md explains the four rules and their order.
 //
-// An era is an unbroken chain of primary views, and a restore or a recovery begins a new one. A store is the copy of
-// the log on one disk. It is intact unless it is new, damaged or restored. A view is "divided" if its eras cannot be
-// ordered: each part then goes on as if the others were cut off.
+// A view is "divided" if its eras cannot be ordered: each part then goes on as if the others were cut off.
 
 import { compareLogs } from "../cib/log.ts";
 import type { NodeId } from "../membership/view.ts";

@@ -1,5 +1,5 @@
-// The numbers and ids of eras. An era is an unbroken chain of primary views. A view that owes its quorum to a restore
-// or to `cib recover --accept-loss` founds a new one (eras.md).
+// The numbers and ids of eras. A view that owes its quorum to a restore or to `cib recover --accept-loss` founds a new
+// era (eras.md).
 //
 // Each era has its own range of primary numbers. The absent nodes may have gone on under numbers that the founding view
 // cannot know, so it skips a whole range. Its log then wins against theirs.

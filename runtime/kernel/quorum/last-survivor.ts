@@ -3,9 +3,6 @@
 // A store whose last promised view has no other member has every acknowledged change, because the peer cannot go on
 // without a later view of both. The peer is fenced again all the same: it may have booted and be cut off. The argument
 // is in README.md.
-//
-// A store is the copy of the configuration log on one disk. Before a node takes part in a primary view, one that may
-// commit changes, it "promises" that view by writing its number and members there.
 
 import type { NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";

@@ -7,9 +7,6 @@
 // - one of its members belongs to the registered half and has not adopted that view, which thus can never be
 //   established; then the register's previous state (`base`) counts.
 // The full argument is in README.md.
-//
-// A primary view is one that may commit changes, and its primary number is like a term in Raft. A member has "adopted"
-// a view once it has stored that view's log under the number. The view is "established" once all members have.
 
 import type { NodeId } from "../membership/view.ts";
 import { numberAfterRecovery } from "./era.ts";

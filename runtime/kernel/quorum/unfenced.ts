@@ -1,8 +1,7 @@
 // The unfenced mode: a view that is not primary runs services all the same. It promises and adopts nothing, so the log
 // is as safe as in any other mode.
 //
-// A primary view is one that may commit changes. To promise and to adopt are the two writes by which its members begin
-// it (../cib/formation.ts). "The unfenced mode" in README.md has the argument.
+// "The unfenced mode" in README.md has the argument.
 
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";

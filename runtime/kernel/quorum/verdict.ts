@@ -1,7 +1,4 @@
 // The inputs of a vote count, from the members and the arbiter, and its result: the verdict.
-//
-// A store is the copy of the configuration log on one disk. A primary view is one that may commit changes, and its
-// primary number is like a term in Raft. See "Terms" in ../README.md.
 
 import type { Incarnation, NodeId } from "../membership/view.ts";
 

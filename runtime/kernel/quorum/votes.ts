@@ -9,8 +9,7 @@
 // only with its vote (lineage.ts). A fence is then not enough for one of two nodes, because the fenced node may have
 // committed changes with the arbiter.
 //
-// A store is the copy of the log on one disk, and is intact unless it is new, damaged or restored. An override is the
-// operator's acceptance of data loss (recovery.ts). README.md has the argument for each mechanism.
+// README.md has the argument for each mechanism.
 
 import { assert } from "../assert.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
