@@ -1,12 +1,11 @@
-// Attaches the observers that run within a step of the node machine: the alerts, the recovery log and the loop
-// detector. An observer only reports, so its bugs must not end the node. The host therefore supplies a fault boundary,
-// which catches an observer's exceptions and disables or restarts it. See docs/internals/observers.md.
+// Attaches the observers that run within a step of the node machine: the alerts and the loop detector. An observer only
+// reports, so its bugs must not end the node. The host therefore supplies a fault boundary, which catches an observer's
+// exceptions and disables or restarts it. See docs/internals/observers.md.
 
 import { assert } from "../kernel/assert.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
 import { LoopDetector } from "./controller/loops/detector.ts";
-import { RecoveryLog } from "./controller/status/recovery-log.ts";
 
 /** An observer behind the fault boundary. All access goes through `run`. */
 export interface Guarded<Observer> {
@@ -28,7 +27,6 @@ const NO_BOUNDARY: Boundary = {
 };
 
 export interface MachineObservers {
-  readonly recovery: Guarded<RecoveryLog>;
   readonly loops: Guarded<LoopDetector>;
   alerts(config: Omit<AlertsConfig, "nextSequence">): GuardedAlerts;
 }
@@ -39,7 +37,6 @@ export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
   const nextSequence = (): number => ++sequence;
 
   return {
-    recovery: boundary.attach("recovery-log", () => new RecoveryLog()),
     loops: boundary.attach("loop-detector", () => new LoopDetector()),
     alerts: (config) => new GuardedAlerts(boundary.attach("alerts", () => new Alerts({ ...config, nextSequence }))),
   };

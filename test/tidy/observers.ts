@@ -20,7 +20,6 @@ const OBSERVERS = [
   "node/planner/causes.ts",
   "services/alerts/",
   "services/controller/loops/",
-  "services/controller/status/recovery-log.ts",
   "services/observers.ts",
 ];
 

@@ -35,7 +35,7 @@ export interface AvailabilityReport {
   readonly groups: readonly GroupAvailability[];
 }
 
-/** @throws SystoleError `not-found` for an unknown resource, `invalid-date` for an empty period, `node-too-old` */
+/** @throws SystoleError `not-found` for an unknown resource, `invalid-date` for an empty period */
 export async function readAvailability(
   connection: Connection,
   query: AvailabilityQuery = {},
@@ -60,19 +60,6 @@ export async function readAvailability(
   };
 }
 
-function readRecord(connection: Connection, sinceEpochMs: number): Promise<AvailabilityRecord> {
+export function readRecord(connection: Connection, sinceEpochMs: number): Promise<AvailabilityRecord> {
   return connection.call("availability", { sinceEpochMs }, { timeoutMs: QUERY_TIMEOUT_MS });
-}
-
-/** Undefined if the node runs a release that keeps no availability record. */
-export async function readRecordIfKept(
-  connection: Connection,
-  sinceEpochMs: number,
-): Promise<AvailabilityRecord | undefined> {
-  try {
-    return await readRecord(connection, sinceEpochMs);
-  } catch (error) {
-    if (error instanceof SystoleError && error.code === "node-too-old") return undefined;
-    throw error;
-  }
 }

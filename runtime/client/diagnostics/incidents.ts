@@ -1,16 +1,13 @@
-// Reads the incidents from the availability record. The event history of all members supplies their steps, and the
-// incidents before the record began.
+// Reads the incidents from the availability record. The event history of all members supplies their steps.
 
-import { incidentsOf as incidentsOfEvents } from "../../advice/history/incidents/from-events/incidents.ts";
 import { findIncident, parseIncidentId } from "../../advice/history/incidents/ids.ts";
 import { incidentsOf } from "../../advice/history/incidents/incidents.ts";
 import type { Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
-import { refuseOlderNodes } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
-import { readRecordIfKept } from "./availability.ts";
+import { readRecord } from "./availability.ts";
 import { readEventHistory } from "./events.ts";
 
 const DEFAULT_RANGE_MS = 7 * 86_400_000;
@@ -38,14 +35,13 @@ export interface FoundIncident {
   readonly missing: readonly string[];
 }
 
-/** @throws SystoleError `node-too-old` */
 export function listIncidents(connection: Connection, query: IncidentQuery = {}): Promise<IncidentList> {
   return readIncidents(connection, query.sinceEpochMs ?? Date.now() - DEFAULT_RANGE_MS, Number.MAX_SAFE_INTEGER);
 }
 
 /**
  * `id` may be `last`.
- * @throws SystoleError `no-such-incident`, `node-too-old`
+ * @throws SystoleError `no-such-incident`
  */
 export async function readIncident(connection: Connection, id: string): Promise<FoundIncident> {
   const found = id === "last" ? await lastIncident(connection) : await incidentWithId(connection, id);
@@ -78,31 +74,20 @@ async function incidentWithId(connection: Connection, id: string): Promise<Found
 
 /** The incidents that are open now. It reads no events, so they have no steps. */
 export async function openIncidents(connection: Connection): Promise<IncidentSummary[]> {
-  const record = await readRecordIfKept(connection, Math.max(0, Date.now() - DEFAULT_RANGE_MS));
-  if (record === undefined || record.incidents.length === 0) return [];
+  const record = await readRecord(connection, Math.max(0, Date.now() - DEFAULT_RANGE_MS));
+  if (record.incidents.length === 0) return [];
   return incidentsOf(record, [], await readStatus(connection)).filter(({ state }) => state === "open");
 }
 
 async function readIncidents(connection: Connection, fromEpochMs: number, toEpochMs: number): Promise<IncidentList> {
   const wantedEpochMs = Math.max(0, fromEpochMs);
   const { events, silent, sinceEpochMs } = await readEventHistory(connection, wantedEpochMs, toEpochMs);
-  const record = await readRecordIfKept(connection, wantedEpochMs);
+  const record = await readRecord(connection, wantedEpochMs);
   const status = await readStatus(connection);
-  // Only a node of an older release omits `recordedBy`.
-  if (events.some(({ recordedBy }) => recordedBy === undefined))
-    refuseOlderNodes([status.localNode ?? "This node"], "show incidents", "Upgrade and restart the node first.");
 
-  const recordEpochMs = record?.sinceEpochMs ?? Number.POSITIVE_INFINITY;
-  const fencingHistory = status.fencingHistory.filter(({ epochMs }) => epochMs <= toEpochMs);
-  const earlier =
-    sinceEpochMs < recordEpochMs
-      ? incidentsOfEvents({ events, sinceEpochMs, status: { ...status, fencingHistory } })
-      : [];
-  const recorded = record === undefined ? [] : incidentsOf(record, events, status);
-
-  const knownEpochMs = Math.max(wantedEpochMs, Math.min(sinceEpochMs, recordEpochMs));
+  const knownEpochMs = Math.max(wantedEpochMs, Math.min(sinceEpochMs, record.sinceEpochMs));
   return {
-    incidents: [...recorded, ...earlier.filter(({ faults: [cause] }) => (cause?.epochMs ?? 0) < recordEpochMs)],
+    incidents: incidentsOf(record, events, status),
     missing: missingNodes(status, silent),
     sinceEpochMs: knownEpochMs,
     truncated: knownEpochMs > wantedEpochMs,

@@ -54,7 +54,6 @@ import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
 import { crashEvent } from "./status/node-state-events.ts";
 import { isLeaving } from "./status/node-states.ts";
-import type { RecoveryLog } from "./status/recovery-log.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
@@ -79,7 +78,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #fences: Fences;
   readonly #admission: Admission;
   readonly #newPlugins = new NewPlugins();
-  readonly #recovery: Guarded<RecoveryLog> | undefined;
   readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   readonly #rejoinGrace: RejoinGrace;
@@ -88,9 +86,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
 
-  constructor(config: ControllerConfig, cib: Element, { recovery, loops }: Partial<MachineObservers> = {}) {
+  constructor(config: ControllerConfig, cib: Element, { loops }: Partial<MachineObservers> = {}) {
     this.#config = config;
-    this.#recovery = recovery;
     this.#loops = loops;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
@@ -288,13 +285,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       onAttempt: (name) => this.#engine.ownership.onAttempt(name, this.#nowMs),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
-      onResult: (result, isFault, before) => {
-        this.#recovery?.run((log) => log.result(result, isFault, before, context));
+      onResult: (result) => {
         this.#loops?.run((loops) => loops.result(result));
         noteStop(result, context);
-        followResult(this.#engine.ownership, result, before, context);
+        followResult(this.#engine.ownership, result, context);
       },
-      onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
     };
     return context;
   }
@@ -328,7 +323,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#incarnations.setQuorumState(quorumState);
     const mayKeepServices = this.#options.fencingEnabled && promiseOfNode(this.#cib, `${self}`) === undefined;
     this.#rejoinGrace.setQuorumState(quorumState, mayKeepServices, this.#nowMs);
-    this.#recovery?.run((log) => log.standing(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
 
@@ -358,7 +352,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#writer = undefined;
     this.#engine.clear();
     this.#planning.clear();
-    this.#recovery?.run((log) => log.clear());
     this.#loops?.run((loops) => loops.clear());
     this.#fences.giveUpRequests();
   }
@@ -416,10 +409,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
     if (target !== undefined) this.#rejoinGrace.fenced(target.id);
     this.#withContext((context) => {
-      const before = context.writer.working;
       this.#fences.record(record, ok, context);
-      if (target !== undefined && context.incarnationOf(target.id) === undefined)
-        this.#recovery?.run((log) => log.nodeLost(target, before, context));
       this.#engine.fences.ended(this.#engine.run, record, ok, context);
       if (this.#engine.run === undefined) context.replan(`${record.target} was fenced`);
     });
@@ -472,7 +462,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#dropObsoleteWork(context);
       this.#planAndDispatch(context, isTick);
       this.#recordLeavingNodes(context);
-      if (this.#planning.isIdle) this.#recovery?.run((log) => log.idle(context));
     });
     this.#flushStatus();
   }

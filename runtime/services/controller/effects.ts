@@ -116,10 +116,8 @@ export interface ControllerContext {
   send(to: NodeKey, order: ExecutorOrder): void;
   /** Requests a new plan. `reason` completes "because …" in the log. */
   replan(reason: string): void;
-  /** A result has been written. `before`: the CIB without it. */
-  onResult(result: OperationResult, isFault: boolean, before: Element): void;
-  /** The node was lost or fenced. `before`: the CIB that still has its history. */
-  onLoss(node: ExecutorNode, before: Element): void;
+  /** A result has been written. */
+  onResult(result: OperationResult): void;
 }
 
 /** Answers one request. */

@@ -65,13 +65,10 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     if (edits.length === 0) continue;
 
     if (update.fencedIncarnation !== undefined) fences.inherit(node, update.fencedIncarnation, context);
-    const before = context.writer.working;
     context.writer.write(edits);
     context.replan(`${node.name} is ${became ?? "different"}`);
 
     if (became !== undefined) context.report(nodeStateEvent(node, became, quorumState.view, context, fencingEnabled));
-    if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
-      context.onLoss(node, before);
   }
 
   markWaitingFences(admission, context);

@@ -23,7 +23,13 @@ const RETIRED = [
   "event colocation-never-demotes",
   "event interleave-leaves-stopped",
   "event loss-policy-ineffective",
+  "event promoted-down",
   "event promotion-without-peer",
+  "event recovery-ended",
+  "event resources-disabled",
+  "event resources-down",
+  "event resources-found",
+  "event resources-restored",
   "event shutdown-lock-blocks-recovery",
   "event waits-for-nothing",
 ];

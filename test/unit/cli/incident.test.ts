@@ -7,12 +7,17 @@ import { Replayer } from "../../../runtime/advice/history/availability/replayer.
 import type { HistoryEvent } from "../../../runtime/advice/history/incidents/types.ts";
 import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
 import { allPages } from "../../docs/pages.ts";
-import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../advice/history/incidents/histories.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const options = { timeout: 120_000 };
 const ID = "20241219-220314-n2";
 const LIST = "incident --since 2024-01-01 --json";
+/** When n2 was last heard. */
+const START_EPOCH_MS = Date.UTC(2024, 11, 19, 22, 3, 13);
+
+function at(afterMs: number, kind: string, code: string, more: Partial<HistoryEvent> = {}): HistoryEvent {
+  return { epochMs: START_EPOCH_MS + afterMs, kind, code, text: code, severity: "info", ...more };
+}
 
 async function nodeWith(t: TestContext, events: readonly HistoryEvent[]): Promise<FakeNode> {
   const node = await FakeNode.start();
@@ -22,12 +27,17 @@ async function nodeWith(t: TestContext, events: readonly HistoryEvent[]): Promis
 }
 
 function noise(count: number): HistoryEvent[] {
-  return Array.from({ length: count }, (_, index) => at(10_000 + Math.floor(index / 7), "note filler"));
+  return Array.from({ length: count }, (_, index) => at(10_000 + Math.floor(index / 7), "note", "filler"));
 }
 
-/** A node whose availability record has the loss of n2 too. `resource` ran on n2 for 1,000 s, and then moved to n3. */
-async function recordingNode(t: TestContext, resource: string): Promise<FakeNode> {
-  const node = await nodeWith(t, [...LOSS, ...RECOVERY]);
+/** A node that has recorded the loss of n2. `resource` ran on n2 for 1,000 s, and then moved to n3. */
+async function recordingNode(t: TestContext, resource: string, later: readonly HistoryEvent[] = []): Promise<FakeNode> {
+  const node = await nodeWith(t, [
+    at(1_600, "operation", "start", { node: "n3", resource }),
+    at(1_900, "operation", "start-done", { node: "n3", resource, durationMs: 298 }),
+    ...later,
+  ]);
+  const text = "n2 is no longer a member (silent, 1000 ms after its last message)";
   const between = (fromMs: number, toMs = fromMs) => ({
     earliestEpochMs: START_EPOCH_MS + fromMs,
     epochMs: START_EPOCH_MS + toMs,
@@ -36,7 +46,7 @@ async function recordingNode(t: TestContext, resource: string): Promise<FakeNode
   const marks = new MarkSet();
   marks.add([
     { kind: "up", resource, node: "n2", ...between(-1_000_000) },
-    { kind: "lost", ...lost, text: LOSS[0]?.text ?? "", ...between(0, 1_000) },
+    { kind: "lost", ...lost, text, ...between(0, 1_000) },
     { kind: "fence", node: "n2", cause: "lost", text: "", ...between(1_010, 1_600) },
     { kind: "up", resource, node: "n3", ...between(1_900) },
   ]);
@@ -67,30 +77,20 @@ test("an incident is printed as in the manual, and names the nodes that did not 
     assert.equal(JSON.parse((await node.run(`incident ${id} --json`)).out).error.code, "no-such-incident");
 });
 
-test(
-  "an incident from before the record is found behind several pages of events, and a history that is too long says so",
-  options,
-  async (t) => {
-    const listOf = async (events: readonly HistoryEvent[]): Promise<IncidentList> =>
-      JSON.parse((await (await nodeWith(t, [...LOSS, ...RECOVERY, ...events])).run(LIST)).out);
-    const [short, long, tooLong] = [await listOf([]), await listOf(noise(1_990)), await listOf(noise(21_000))];
-    assert.deepEqual([short.incidents.at(-1)?.id, short.truncated], [ID, false]);
-    assert.deepEqual(long, short);
-    assert.deepEqual([tooLong.incidents.some(({ id }) => id === ID), tooLong.truncated], [false, true]);
-  },
-);
+test("steps are found behind several pages of events, and a history that is too long says so", options, async (t) => {
+  const listOf = async (events: readonly HistoryEvent[]): Promise<IncidentList> =>
+    JSON.parse((await (await recordingNode(t, "web", events)).run(LIST)).out);
+  const summaryOf = ({ incidents, truncated }: IncidentList) => ({
+    ids: incidents.map(({ id }) => id),
+    hasStart: incidents[0]?.steps.some(({ kind }) => kind === "start"),
+    truncated,
+  });
 
-test(
-  "a node that does not say who recorded an event is refused, because its history may contradict itself",
-  options,
-  async (t) => {
-    const node = await nodeWith(
-      t,
-      LOSS.map(({ recordedBy: _, ...event }) => event),
-    );
-    assert.equal(JSON.parse((await node.run(LIST)).out).error.code, "node-too-old");
-  },
-);
+  const [short, long, tooLong] = [await listOf([]), await listOf(noise(1_990)), await listOf(noise(21_000))];
+  assert.deepEqual(summaryOf(short), { ids: [ID], hasStart: true, truncated: false });
+  assert.deepEqual(long, short);
+  assert.deepEqual(summaryOf(tooLong), { ids: [ID], hasStart: false, truncated: true });
+});
 
 test("a group is one service, and no incident recovers while the group stays down", options, async (t) => {
   const node = await nodeWith(t, []);

@@ -134,17 +134,6 @@ for (const [name, [act, outcome]] of Object.entries(SEQUELS)) {
   });
 }
 
-test("only a machine that has gone counts as an outage", () => {
-  for (const left of [[], ["n2"]]) {
-    const { cluster, settle } = migration({ left });
-    settle();
-    assert.equal(
-      cluster.events.some(({ code }) => code === "resources-down"),
-      left.length === 0,
-    );
-  }
-});
-
 test("the machine stays, whenever the coordinator is lost", () => {
   for (let afterMs = 0; afterMs < 120; afterMs += 17) {
     const { cluster, settle } = migration({});

@@ -1,6 +1,5 @@
 // The wording of incidents, shared by `systole incident` and the console.
 
-import { given } from "../../../kernel/objects.ts";
 import type { StyledText } from "../../../model/status/format.ts";
 import { plural } from "../../../model/values/wording.ts";
 import type { DurationRange } from "../availability/totals.ts";
@@ -28,11 +27,8 @@ export function formatRange({ minMs, maxMs }: DurationRange): string {
 }
 
 export function formatDowntime(downtime: Downtime): string {
-  if (!("durationMs" in downtime)) return downtime.kind;
-  if (downtime.range !== undefined)
-    return `${formatRange(downtime.range)}${downtime.kind === "ongoing" ? " so far" : ""}`;
-  const time = formatElapsed(downtime.durationMs);
-  return { measured: time, ongoing: `${time} so far`, "at-least": `at least ${time}` }[downtime.kind];
+  if (downtime.kind === "none") return "none";
+  return `${formatRange(downtime.range)}${downtime.kind === "ongoing" ? " so far" : ""}`;
 }
 
 export const OUTCOME_LABELS: Readonly<Record<IncidentSummary["outcome"], StyledText>> = {
@@ -47,7 +43,6 @@ export const OUTCOME_LABELS: Readonly<Record<IncidentSummary["outcome"], StyledT
 
 export const PHASE_NAMES: Readonly<Record<StepKind, string>> = {
   detection: "Detection",
-  "no-quorum": "No quorum",
   fence: "Fencing",
   demote: "Demotion",
   stop: "Stop",
@@ -64,10 +59,8 @@ export function formatStepTime({ outcome, durationMs }: Step): string {
   return outcome === "failed" ? `failed after ${time}` : outcome === "pending" ? `${time} so far` : time;
 }
 
-export function formatResourceDowntime({ outcome, range, downtimeMs = range?.maxMs }: AffectedResource): string {
-  if (downtimeMs === undefined) return "unknown";
-  const kind = outcome === "down" ? "ongoing" : "measured";
-  return formatDowntime({ kind, durationMs: downtimeMs, ...given({ range }) });
+export function formatResourceDowntime({ outcome, range, downtimeMs }: AffectedResource): string {
+  return formatDowntime({ kind: outcome === "down" ? "ongoing" : "measured", durationMs: downtimeMs, range });
 }
 
 export function resourceOutcome({ outcome, role, toNode }: AffectedResource): StyledText {

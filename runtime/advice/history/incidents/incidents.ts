@@ -149,11 +149,7 @@ function incidentOf(
 /**
  * Whether a restarted resource is in a crash loop, and has not yet run for longer than it did before its last failure.
  */
-function mayFailAgain(
-  { id, outages = [] }: AffectedResource,
-  { faults }: RecordedIncident,
-  nowEpochMs: number,
-): boolean {
+function mayFailAgain({ id, outages }: AffectedResource, { faults }: RecordedIncident, nowEpochMs: number): boolean {
   const startEpochMs = outages.at(-2)?.endEpochMs;
   const last = outages.at(-1);
   if (startEpochMs === undefined || last?.end !== "recovered" || last.endEpochMs === undefined) return false;

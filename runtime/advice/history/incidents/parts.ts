@@ -32,7 +32,7 @@ export function worstOutcome(resources: readonly AffectedResource[]): Incident["
 
 export function bySeverity(one: AffectedResource, other: AffectedResource): number {
   const rank = ({ outcome }: AffectedResource): number => OUTCOMES.indexOf(outcome);
-  return rank(one) - rank(other) || (other.downtimeMs ?? 0) - (one.downtimeMs ?? 0) || compareNames(one.id, other.id);
+  return rank(one) - rank(other) || other.downtimeMs - one.downtimeMs || compareNames(one.id, other.id);
 }
 
 export function titleOf(faults: readonly Fault[]): string {

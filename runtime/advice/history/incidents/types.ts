@@ -3,7 +3,7 @@
 import type { Outage, RecordedFault } from "../../../model/records/availability/record.ts";
 import type { DurationRange } from "../availability/totals.ts";
 
-/** An event of the history, with the nodes that recorded it. */
+/** An event of the history. */
 export interface HistoryEvent {
   readonly epochMs: number;
   readonly kind: string;
@@ -12,9 +12,7 @@ export interface HistoryEvent {
   readonly severity: "info" | "warning" | "error";
   readonly node?: string;
   readonly resource?: string;
-  readonly resources?: readonly string[];
   readonly durationMs?: number;
-  readonly recordedBy?: readonly string[];
 }
 
 export interface Fault {
@@ -32,17 +30,7 @@ export interface Fault {
 }
 
 /** `wait`: a resource was down, and no recorded step was running. */
-export type StepKind =
-  | "detection"
-  | "no-quorum"
-  | "fence"
-  | "demote"
-  | "stop"
-  | "start"
-  | "promote"
-  | "migrate"
-  | "reload"
-  | "wait";
+export type StepKind = "detection" | "fence" | "demote" | "stop" | "start" | "promote" | "migrate" | "reload" | "wait";
 
 export interface Step {
   readonly kind: StepKind;
@@ -74,19 +62,19 @@ export interface AffectedResource {
   readonly fromNode?: string;
   readonly toNode?: string;
   readonly periods: readonly Period[];
-  /** The sum of the periods. Absent if one is unknown, or began earlier than is recorded. */
-  readonly downtimeMs?: number;
-  /** The least and the most that it can have been down. Like `outages`, absent in an incident of an earlier release. */
-  readonly range?: DurationRange;
+  /** The sum of the periods. */
+  readonly downtimeMs: number;
+  /** The least and the most that it can have been down. */
+  readonly range: DurationRange;
   /** The entries of the availability record. Each period runs from the last good moment of one to its end. */
-  readonly outages?: readonly Outage[];
+  readonly outages: readonly Outage[];
 }
 
 /** The time in which at least one resource was down. */
 export type Downtime =
-  | { readonly kind: "none" | "unknown" }
+  | { readonly kind: "none" }
   /** `measured`: from the last good moment. `ongoing`: the same, until now. `at-least`: a part is unknown. */
-  | { readonly kind: "measured" | "ongoing" | "at-least"; readonly durationMs: number; readonly range?: DurationRange };
+  | { readonly kind: "measured" | "ongoing" | "at-least"; readonly durationMs: number; readonly range: DurationRange };
 
 /** The time in which at least one step of a kind was running. */
 export interface Phase {

@@ -68,9 +68,8 @@ export function IncidentView({ id: wanted }: { id: string }) {
 function Figures({ incident: { downtime, downtimeText, resources, steps, outcome } }: { incident: ShownIncident }) {
   const recovered = resources.filter((resource) => resource.outcome === "recovered").length;
   const longestStep = steps.find(({ isLongest }) => isLongest);
-  const isUnknown = downtime.kind === "unknown";
-  const unknownHint = outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history";
-  const downtimeHint = downtime.kind === "none" ? "No resource lost its last instance" : unknownHint;
+  const downtimeHint =
+    downtime.kind === "none" ? "No resource lost its last instance" : "With at least one resource down";
   const recovery =
     recovered === resources.length && outcome === "recovered" ? "All recovered" : `${recovered} recovered`;
 
@@ -84,12 +83,8 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
 
   return (
     <dl class="incident-figures">
-      {figure("Downtime", downtimeText, "durationMs" in downtime ? "With at least one resource down" : downtimeHint)}
-      {figure(
-        "Resources",
-        isUnknown && resources.length === 0 ? "unknown" : thousands(resources.length),
-        resources.length === 0 ? "" : recovery,
-      )}
+      {figure("Downtime", downtimeText, downtimeHint)}
+      {figure("Resources", thousands(resources.length), resources.length === 0 ? "" : recovery)}
       {longestStep && figure("Longest step", longestStep.took, longestStep.title)}
     </dl>
   );

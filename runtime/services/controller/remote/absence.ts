@@ -37,7 +37,6 @@ export function recordLoss(
   reason: string,
   silentMs: number | undefined,
   context: ControllerContext,
-  before = context.writer.working,
 ): void {
   const state = remoteState(context.writer.working, name);
   if (isLost(state)) return;
@@ -48,7 +47,6 @@ export function recordLoss(
   const text = `${name} is lost: ${reason}. Its resources may still run there`;
   const about = { node: name, ...given({ durationMs: silentMs }) };
   context.report({ kind: "view", code: "remote-lost", text, severity: "error", ...about });
-  context.onLoss({ id: name, name }, before);
   context.replan(`${name} is lost`);
 }
 
@@ -117,7 +115,6 @@ export function recordOff(name: string, context: ControllerContext): void {
     [ISSUED_EPOCH]: `${issuedEpoch(before, name) + 1}`,
   };
   writer.write([...forgetEdits(state, name), stateEdit(name, attributes)]);
-  context.onLoss({ id: name, name }, before);
 }
 
 /**

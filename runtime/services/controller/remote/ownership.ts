@@ -218,10 +218,10 @@ export class Ownership {
   }
 
   /** Marks the node as lost, and ends its search and any attempt. */
-  lose(name: string, reason: string, context: ControllerContext, before?: Element): void {
+  lose(name: string, reason: string, context: ControllerContext): void {
     const sinceMs = earliest(this.#searches.get(name)?.heardMs, this.#ownerlessSinceMs.get(name));
     const heardMs = isSeen(context.writer.working, name) ? sinceMs : undefined;
-    recordLoss(name, reason, heardMs === undefined ? undefined : Math.round(context.nowMs - heardMs), context, before);
+    recordLoss(name, reason, heardMs === undefined ? undefined : Math.round(context.nowMs - heardMs), context);
     this.endSearch(name, context);
     revoke(name, context);
   }

@@ -4,7 +4,6 @@
 // recording that failure would get a healthy node fenced. So a failure counts only where ownership.ts agrees. See "Who
 // owns a node" in docs/internals/remote-nodes.md.
 
-import type { Element } from "../../../kernel/cib/element.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { isFailure } from "../../executor/history.ts";
@@ -77,13 +76,8 @@ function belongsInHistory(ownership: Ownership, result: OperationResult, context
   return !isRevoked && remoteNodes(context.writer.working).get(resource.id)?.kind !== "remote";
 }
 
-/** Updates the node's state after a result of its connection was written. `before`: the CIB without that result. */
-export function followResult(
-  ownership: Ownership,
-  result: OperationResult,
-  before: Element,
-  context: ControllerContext,
-): void {
+/** Updates the node's state after a result of its connection was written. */
+export function followResult(ownership: Ownership, result: OperationResult, context: ControllerContext): void {
   const { action, intervalMs, resource } = result.operation;
   if (!isConnection(resource)) return;
   if (action === "start" && isFailure(result)) attemptFailed(ownership, result, context);
@@ -92,7 +86,7 @@ export function followResult(
   if (owner?.member !== result.node) return;
 
   if (action === "stop" && !isFailure(result)) recordStop(resource.id, owner.epoch, context);
-  else if (intervalMs > 0 && isFailure(result)) ownership.lose(resource.id, result.reason, context, before);
+  else if (intervalMs > 0 && isFailure(result)) ownership.lose(resource.id, result.reason, context);
   else if (intervalMs > 0) recordReturn(resource.id, context);
 }
 

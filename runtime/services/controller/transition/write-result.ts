@@ -23,7 +23,6 @@ export function writeResult(
   const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
   const failed = isFoundUnknown(result) || (isFailure(result) && !ignored);
 
-  const before = writer.working;
   const history = historyEdits(writer.working, node, result, config.digest, configurationOf(context));
   const failure = failureEdits(writer.working, result, offsets, {
     ignored,
@@ -49,6 +48,6 @@ export function writeResult(
     context.report({ kind: "operation", code: "state-unknown", text, severity: "warning", ...about });
   else if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 
-  context.onResult(result, severity === "warning", before);
+  context.onResult(result);
   return failed;
 }

@@ -394,12 +394,3 @@ for (const keepsServices of [false, true]) {
     }
   }
 }
-
-test("a guest that is down with its member is not reported as disabled", () => {
-  const cluster = guest();
-  cluster.kill(1);
-  cluster.kill(2);
-  cluster.view([3]);
-  cluster.run(LONG_MS);
-  assert.equal(cluster.whenEvent({ code: "resources-disabled" }), undefined);
-});

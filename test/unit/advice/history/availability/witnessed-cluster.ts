@@ -6,7 +6,6 @@ import type { TestContext } from "node:test";
 import { type ClusterSetup, type TestCluster, testCluster } from "systole/testing";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
-import { incidentsOf as incidentsOfEvents } from "../../../../../runtime/advice/history/incidents/from-events/incidents.ts";
 import { incidentsOf } from "../../../../../runtime/advice/history/incidents/incidents.ts";
 import type { Incident } from "../../../../../runtime/advice/history/incidents/types.ts";
 import { monitoredRole } from "../../../../../runtime/advice/history/witness/sightings.ts";
@@ -14,7 +13,6 @@ import { Witness } from "../../../../../runtime/advice/history/witness/witness.t
 import type { Mark } from "../../../../../runtime/model/records/availability/marks.ts";
 import type { AvailabilityRecord } from "../../../../../runtime/model/records/availability/record.ts";
 import { clusterStatus } from "../../../../../runtime/model/status.ts";
-import { mergeEvents } from "../../../../../runtime/node/rpc/events.ts";
 import type { AgentCall } from "../../../../../runtime/services/calls.ts";
 import type { ClusterEvent } from "../../../../../runtime/services/messages.ts";
 import type { NodeMachine } from "../../../../../runtime/services/node.ts";
@@ -39,8 +37,6 @@ export interface WitnessedCluster {
   record(node: string): AvailabilityRecord;
   /** Oldest first. */
   incidents(node: string): Incident[];
-  /** The same without the record, from the events of all nodes. */
-  incidentsOfEvents(node: string): Incident[];
   marks(node: string): number;
   /** What the nodes have found since the last call, as "finder: node". */
   unseenLosses(): string[];
@@ -50,7 +46,6 @@ export interface WitnessedCluster {
 export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Promise<WitnessedCluster> {
   const nodes = new Map<string, WitnessedNode>();
   const events: ClusterEvent[] = [];
-  const histories = new Map<string, ClusterEvent[]>();
   const crashed = new Set<string | undefined>();
   const clock = { nowMs: (): number => 0, offsetMs: 0 };
   const now = (): number => Math.round(clock.nowMs() + clock.offsetMs);
@@ -70,8 +65,6 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
       clock.nowMs = () => this.queue.nowMs;
       const node = startWitness(machine, name, nodes.get(name), now());
       nodes.set(name, node);
-      const history = histories.get(name) ?? [];
-      histories.set(name, history);
 
       const write = (marks: readonly Mark[]): void => {
         node.marks.add(marks);
@@ -88,7 +81,6 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
         for (const effect of effects) {
           if (effect.type === "event") {
             events.push(effect.event);
-            history.push(effect.event);
             if (effect.event.code === "stop-done") crashed.delete(effect.event.resource);
             node.witness.event(effect.event);
             node.lastEpochMs = now();
@@ -148,8 +140,6 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
       return down;
     },
     incidents: (name) => incidentsOf(record(name), events, statusOf(name)).reverse(),
-    incidentsOfEvents: (name) =>
-      incidentsOfEvents({ events: mergeEvents(histories), sinceEpochMs: 0, status: statusOf(name) }).reverse(),
   };
 }
 

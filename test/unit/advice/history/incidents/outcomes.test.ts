@@ -36,15 +36,14 @@ class Judge {
   }
 
   check(): void {
-    const { cluster, incidents, incidentsOfEvents, now } = this.#witnessed;
+    const { cluster, incidents, now } = this.#witnessed;
     for (const id of SERVICES)
       if (cluster.isOn(cluster.where(id) ?? "n1") && this.#serves(id)) this.#servedEpochMs.set(id, now());
 
     for (const node of cluster.nodes.filter((name) => cluster.isOn(name)).slice(0, 1)) {
-      for (const list of [incidents(node), incidentsOfEvents(node)]) {
-        for (const incident of list) this.#checkRecovered(incident);
-        for (const id of SERVICES) this.#checkOngoing(id, list);
-      }
+      const list = incidents(node);
+      for (const incident of list) this.#checkRecovered(incident);
+      for (const id of SERVICES) this.#checkOngoing(id, list);
     }
   }
 
