@@ -2,11 +2,9 @@
 
 import type { Exclusive } from "../../sdk/mod.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
-import { engineOf, promotedReplicas } from "./cib/replicas.ts";
+import { isPromotable, poolOf } from "./cib/pools.ts";
 import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResources } from "./cib/resources.ts";
-import { canBePromoted } from "./order-graph.ts";
-import { countOf, parseScore } from "./values/score.ts";
-import { isTrue, parseBoolean } from "./values/text.ts";
+import { parseBoolean } from "./values/text.ts";
 
 /** The meta attributes that a clone of an agent needs. */
 export type CloneMeta = Readonly<Record<string, string>>;
@@ -67,7 +65,7 @@ export function exclusiveProblem(
   exclusive: Exclusive,
   parameters: readonly ReadonlyMap<string, string>[],
 ): string | undefined {
-  const instances = parseScore(clone.meta.get("clone-max") ?? "");
+  const instances = poolOf(clone)?.size;
   if (instances === 0 || instances === 1) return undefined;
   if (!isExclusive(exclusive, parameters)) return undefined;
   const { reason, unless = {} } = exclusive;
@@ -81,19 +79,13 @@ export function exclusiveProblem(
 /** The primitives in promotable clones and bundles, by id. */
 export const promotablesIn = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
   const tops = readResources(configuration, (top) => isClone(top) || top.name === "bundle");
-  const primitives = tops.filter(canBePromoted).flatMap(primitivesOf);
+  const primitives = tops.filter(isPromotable).flatMap(primitivesOf);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
 
 /** How many promoted instances the configuration asks for, in the clone or bundle around a resource. */
-export function promotedMaxOf({ parent, config, meta }: ConfiguredResource): number {
-  if (parent !== undefined) return promotedMaxOf(parent);
-
-  const engine = engineOf(config);
-  const ofEngine = engine === undefined ? 0 : promotedReplicas(engine);
-  const hasInstances = engine !== undefined || isClone(config);
-  if (ofEngine > 0 || !hasInstances || !isTrue(meta.get("promotable"))) return ofEngine;
-  return countOf(meta.get("promoted-max")) ?? countOf(meta.get("master-max")) ?? 1;
+export function promotedMaxOf(resource: ConfiguredResource): number {
+  return resource.parent === undefined ? (poolOf(resource)?.promotedMax ?? 0) : promotedMaxOf(resource.parent);
 }
 
 /** What is known about an agent besides its class. */

@@ -9,7 +9,9 @@ import { append } from "../kernel/objects.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
 import { idOf } from "./cib/elements.ts";
-import { type ConfiguredResource, isClone, isResource, primitiveIds, readResource } from "./cib/resources.ts";
+import { clonePoolOf, isPromotable } from "./cib/pools.ts";
+import { isOrderedGroup } from "./cib/resource-settings.ts";
+import { isClone, isResource, primitiveIds, readResource } from "./cib/resources.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
 import { parseScore } from "./values/score.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
@@ -60,20 +62,9 @@ const INVERSE: ReadonlyMap<string, string> = new Map([
 const isStop = (action: string): boolean => action === "stop" || action === "demote";
 const inverted = ({ ids, action }: Side): Side => ({ ids, action: INVERSE.get(action) ?? "" });
 
-export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
-  if (config.name !== "bundle")
-    return config.name === "master" || (config.name === "clone" && isTrue(meta.get("promotable")));
-  return config.children.some(({ attributes }) => Number(attributes["promoted-max"] ?? attributes["masters"]) > 0);
-}
-
 function isMandatory({ kind, score }: Element["attributes"]): boolean {
   if (kind === undefined) return score === undefined || parseScore(score) !== 0;
   return kind !== "Optional" && kind !== "Serialize";
-}
-
-function isAnonymous({ meta }: ConfiguredResource): boolean {
-  const unique = meta.get("globally-unique");
-  return unique === undefined ? !(Number(meta.get("clone-node-max")) > 1) : !isTrue(unique);
 }
 
 class Builder {
@@ -174,7 +165,8 @@ class Builder {
     return ids.flatMap((name) => {
       // The scheduler takes a primitive in an anonymous clone for the whole clone, as soon as it has been probed.
       const clone = this.#clones.get(name);
-      const id = clone !== undefined && isAnonymous(readResource(this.#configuration, clone)) ? idOf(clone) : name;
+      const id =
+        clone !== undefined && !clonePoolOf(readResource(this.#configuration, clone)).unique ? idOf(clone) : name;
       const top = this.#topResources.get(id);
       if (top !== undefined && !this.#added.has(top)) this.#addResource(top);
       return this.#spans.get(`${action} ${id}`) ?? [];
@@ -185,7 +177,7 @@ class Builder {
     this.#added.add(top);
     const resource = top.name === "primitive" ? undefined : readResource(this.#configuration, top);
     if (resource?.config.name === "group") {
-      const isOrdered = parseBoolean(resource.meta.get("ordered")) ?? true;
+      const isOrdered = isOrderedGroup(resource.meta);
       const members = childrenNamed(top, "primitive");
       this.#addGroup(top, members, "start", isOrdered);
       this.#addGroup(top, members.toReversed(), "stop", isOrdered);
@@ -193,7 +185,7 @@ class Builder {
     }
     const start = this.#addSpan(top, "start");
     const stop = this.#addSpan(top, "stop");
-    if (resource === undefined || !canBePromoted(resource)) return;
+    if (resource === undefined || !isPromotable(resource)) return;
     this.#link(start.end, this.#addSpan(top, "promote").begin, top);
     this.#link(this.#addSpan(top, "demote").end, stop.begin, top);
   }

@@ -8,6 +8,7 @@ import { isPartialView } from "./acl/partial.ts";
 import { type Configuration, configurationAt } from "./cib/configuration.ts";
 import { guestHolds } from "./cib/guest-holds.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
+import { hasMode } from "./cib/node-attributes.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
@@ -207,7 +208,7 @@ function withLeftRunning(
   const isHeld = (id: string) => holds.has(remoteNodesIn(configuration).get(id)?.host ?? id);
   const isUnmanaged =
     propertiesIn(configuration).maintenance ||
-    isTrue(node.attributes.get("maintenance")) ||
+    hasMode(node.attributes, "maintenance") ||
     services.every(({ base }) => configured.primitives.get(base)?.isManaged === false || isHeld(base));
   if (services.length === 0 || !isUnmanaged) return node;
   const transient = childNamed(node.nodeState, "transient_attributes")?.children.flatMap(({ children }) => children);
@@ -325,8 +326,8 @@ function nodeStatuses(
         fenceAdvice: gap?.advice,
         diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
       }),
-      standby: isTrue(node.attributes.get("standby")),
-      maintenance: isTrue(node.attributes.get("maintenance")),
+      standby: hasMode(node.attributes, "standby"),
+      maintenance: hasMode(node.attributes, "maintenance"),
       coordinator: node.name === context.coordinator,
       local: node.name === context.localNode,
       running: running.get(node.name) ?? 0,
@@ -381,8 +382,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
 
       const key = `${resource} ${node.name}`;
       const before = found.get(key);
-      const limit = configured.primitives.get(baseId(resource))?.migrationThreshold;
-      const threshold = limit === undefined ? undefined : parseScore(limit);
+      const threshold = configured.primitives.get(baseId(resource))?.migrationThreshold ?? INFINITY;
       const last = Math.max(
         before?.lastFailureEpochSeconds ?? 0,
         count(node.attributes.get(name.replace("fail-count-", "last-failure-"))),
@@ -391,7 +391,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
         resource,
         node: node.name,
         count: Math.min(INFINITY, (before?.count ?? 0) + added),
-        ...(threshold === undefined || threshold >= INFINITY ? {} : { threshold }),
+        ...(threshold >= INFINITY ? {} : { threshold }),
         ...given({ operation: added >= INFINITY ? operation : before?.operation }),
         ...(last === 0 ? {} : { lastFailureEpochSeconds: last }),
       });

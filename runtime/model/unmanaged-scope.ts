@@ -4,10 +4,9 @@ import { childNamed } from "../kernel/cib/element.ts";
 import { cachedPerConfiguration } from "./cib/configuration.ts";
 import { idOf } from "./cib/elements.ts";
 import { unmanagedPrimitives } from "./cib/guest-holds.ts";
-import { nodeAttributes } from "./cib/node-attributes.ts";
+import { hasMode, nodeAttributes } from "./cib/node-attributes.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { checksumOf } from "./values/checksum.ts";
-import { isTrue } from "./values/text.ts";
 
 const CLUSTER = "*";
 /** Begins the checksum that stands for more resources than MAX_LISTED. */
@@ -27,7 +26,7 @@ export const unmanagedScope = cachedPerConfiguration((configuration): string => 
   const nodes = childNamed(configuration.element, "nodes")?.children.map(idOf) ?? [];
   const ids = [...unmanagedPrimitives(configuration).keys()];
   return [
-    ...nodes.filter((id) => isTrue(nodeAttributes(configuration, id).get("maintenance"))).map(nodeWord),
+    ...nodes.filter((id) => hasMode(nodeAttributes(configuration, id), "maintenance")).map(nodeWord),
     ...(ids.length > MAX_LISTED ? [MANY + checksumOf(ids.join())] : ids),
   ].join(" ");
 });

@@ -63,6 +63,31 @@ test("only model/ and the scheduler interpret attribute sets", () => {
   assert.deepEqual(obsolete, [], "these need no exception any more");
 });
 
+const SETTINGS_READERS = ["resource-settings", "pools", "node-attributes"].map(
+  (name) => `runtime/model/cib/${name}.ts`,
+);
+const SHARED_SETTING =
+  /\.get\("(is-managed|maintenance|standby|target-role|migration-threshold|failure-timeout|allow-unhealthy-nodes|promotable|globally-unique|ordered|interleave|clone-min|(clone|promoted|master)(-node)?-max)"\)/;
+
+/** Files that take the text of such a setting without interpreting it, each with its reason. */
+const USES_SETTINGS_AS_TEXT: Readonly<Record<string, string>> = {
+  "runtime/formats/status/conditions.ts": "crm_mon shows target-role as it is written",
+  "runtime/formats/status/history.ts": "crm_mon shows a migration-threshold of 0 as it is written",
+  "runtime/services/scheduler/define/define.ts": "reports a clone-max that is too large",
+  "runtime/services/scheduler/define/guests.ts": "copies is-managed to the connection of a guest",
+  "runtime/services/scheduler/define/problems.ts": "reports a target-role that does not exist",
+};
+
+test("each setting of resources and nodes has one reader", () => {
+  const found = sources.filter(({ path, text }) => path.startsWith("runtime/") && SHARED_SETTING.test(text));
+  const others = found.map(({ path }) => path).filter((path) => !SETTINGS_READERS.includes(path));
+  assert.deepEqual(
+    others.sort(),
+    Object.keys(USES_SETTINGS_AS_TEXT),
+    `read settings with ${SETTINGS_READERS.join(", ")}`,
+  );
+});
+
 /** They run in the sandbox, where the only other timer of Deno costs memory. All pass whole milliseconds. */
 const GUEST_TIMERS = [
   "runtime/plugin-host/sandbox/guest/context.ts",

@@ -2,12 +2,12 @@
 
 import { given } from "../../kernel/objects.ts";
 import { isPartialView, PLAN_UNKNOWN } from "../../model/acl/partial.ts";
+import { isPromotable } from "../../model/cib/pools.ts";
 import { baseId, type ConfiguredResource, primitivesOf } from "../../model/cib/resources.ts";
 import { type DependencyGraph, dependencyGraph } from "../../model/dependencies.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { canBePromoted } from "../../model/order-graph.ts";
 import { KINDS, referenceOf, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { hasCode, orThrow } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
@@ -172,5 +172,5 @@ async function timedOperations(
 }
 
 function isInPromotable({ parent }: ConfiguredResource): boolean {
-  return parent !== undefined && (canBePromoted(parent) || isInPromotable(parent));
+  return parent !== undefined && (isPromotable(parent) || isInPromotable(parent));
 }

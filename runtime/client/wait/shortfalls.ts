@@ -3,8 +3,9 @@
 // A shortfall is a difference between the requested state and the real one (goal.ts). verdict.ts fails the wait if one
 // lasts.
 
+import { roleLimitOf } from "../../model/cib/resource-settings.ts";
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
-import { isPromotable } from "../../model/status/resources.ts";
+import { promotedMaxOf } from "../../model/clone-requirements.ts";
 import type { InstanceExplanation, Reason } from "../../services/scheduler/mod.ts";
 import { isOnlyProbed } from "../resources/state.ts";
 import { type Failure, failuresIn } from "./failures.ts";
@@ -119,12 +120,8 @@ function promotedCount(snapshot: Snapshot, id: string): number {
 
 function wantsPrimary(primitive: ConfiguredResource | undefined): boolean {
   // A bundle itself is never promoted, only the resource inside it.
-  if (primitive?.config.name === "bundle") return false;
-  if (/^(unpromoted|slave|stopped)$/i.test(primitive?.meta.get("target-role") ?? "")) return false;
-  for (let part = primitive; part !== undefined; part = part.parent) {
-    if (isPromotable(part)) return (part.meta.get("promoted-max") ?? part.meta.get("master-max")) !== "0";
-  }
-  return false;
+  if (primitive === undefined || primitive.config.name === "bundle") return false;
+  return roleLimitOf(primitive.meta) === undefined && promotedMaxOf(primitive) > 0;
 }
 
 function isIntended(instance: InstanceExplanation): boolean {

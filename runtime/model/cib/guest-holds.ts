@@ -3,11 +3,11 @@
 // all count it as unmanaged.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { isTrue, parseBoolean } from "../values/text.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
-import { nodeAttributes } from "./node-attributes.ts";
+import { hasMode, nodeAttributes } from "./node-attributes.ts";
 import { remoteNodesIn } from "./remote-nodes.ts";
 import { replicaAddress } from "./replicas.ts";
+import { isManaged } from "./resource-settings.ts";
 import { baseId, primitivesOf, readResources } from "./resources.ts";
 import { nodeState } from "./status-section.ts";
 
@@ -25,14 +25,13 @@ export type Departure = "staying" | "leaving" | "left";
 export const unmanagedPrimitives = cachedPerConfiguration((configuration): ReadonlyMap<string, string> => {
   const unmanaged = new Map<string, string>();
   for (const top of readResources(configuration)) {
-    for (const { id, meta } of primitivesOf(top))
-      if (parseBoolean(meta.get("is-managed")) === false || isTrue(meta.get("maintenance"))) unmanaged.set(id, top.id);
+    for (const { id, meta } of primitivesOf(top)) if (!isManaged(meta)) unmanaged.set(id, top.id);
   }
   return unmanaged;
 });
 
 export function isInMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {
-  return isTrue(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance"));
+  return hasMode(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)), "maintenance");
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
-import { sameText } from "../values/text.ts";
+import { isTrue, sameText } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";
@@ -32,6 +32,11 @@ export function nodeAttributes(configuration: Configuration, id: string, nodeSta
     values.set(name, value);
   }
   return values;
+}
+
+/** Whether these attributes of a node put it in standby or in maintenance. */
+export function hasMode(attributes: ReadonlyMap<string, string>, mode: "standby" | "maintenance"): boolean {
+  return isTrue(attributes.get(mode));
 }
 
 export function permanentAttributes(configuration: Configuration, name: string): Map<string, string> {

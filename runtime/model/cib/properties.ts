@@ -86,6 +86,11 @@ export function propertyNames(name: string): readonly string[] {
   return NAMES.get(name) ?? [name];
 }
 
+/** Whether a property with this value disables fencing. A value that is not valid does not. */
+export function turnsFencingOff(name: string | undefined, value: string | undefined): boolean {
+  return propertyNames("fencing-enabled").some((alias) => alias === name) && parseBoolean(value) === false;
+}
+
 /** Reads typed values under any alias. A dormant setting (records/activation.ts) counts as unset. */
 class Reader {
   readonly values: ReadonlyMap<string, string>;

@@ -4,10 +4,11 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { commandLine } from "../command-line.ts";
 import { foreignAgent } from "../plugins/foreign-agents.ts";
-import { isPromotable, topOf } from "../status/resources.ts";
+import { topOf } from "../status/resources.ts";
 import { isGrantable, splitGrants } from "../validate/options.ts";
 import { cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
+import { isPromotable } from "./pools.ts";
 import { propertiesOf } from "./properties.ts";
 import { agentOf, type ConfiguredResource, readPrimitives } from "./resources.ts";
 

@@ -14,6 +14,7 @@ import {
 } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import { idOf } from "./elements.ts";
+import { roleLimitOf } from "./resource-settings.ts";
 
 /** Strips the clone instance number. */
 export function baseId(resource: string): string {
@@ -247,7 +248,7 @@ export function agentOf({ config }: Pick<Lineage, "config">): string {
 }
 
 export function isDisabled({ meta }: Lineage): boolean {
-  return meta.get("target-role")?.toLowerCase() === "stopped";
+  return roleLimitOf(meta) === "Stopped";
 }
 
 /** The positions of the top-level resources that use each agent. */

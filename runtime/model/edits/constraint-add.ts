@@ -4,13 +4,13 @@
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
+import { isPromotable } from "../cib/pools.ts";
 import { propertiesOf } from "../cib/properties.ts";
 import { isClone, readResource } from "../cib/resources.ts";
 import { constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { constraintText, lastResortNode, onlyNodes, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
-import { canBePromoted } from "../order-graph.ts";
 import { ID, SCORE } from "../validate/values.ts";
 import { conditionText } from "../values/rule-syntax.ts";
 import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-order.ts";
@@ -302,7 +302,7 @@ export function unpromotable(cib: Element, { attributes }: Element): Refused | u
     const place = resourcePlaces(cib).get(id);
     if (place === undefined || !["promote", "demote"].includes(attributes[`${side}-action`] ?? "")) continue;
     const [top = place.element] = place.parents;
-    if (canBePromoted(readResource(configurationAt(cib, lastWritten(cib)), top))) continue;
+    if (isPromotable(readResource(configurationAt(cib, lastWritten(cib)), top))) continue;
     const remedy =
       top.name === "bundle"
         ? "set its promoted-max"

@@ -6,10 +6,9 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
+import { clonePoolOf, isPromotable } from "../cib/pools.ts";
 import { isClone, readResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
-import { canBePromoted } from "../order-graph.ts";
-import { isTrue } from "../values/text.ts";
 import { findResource, type Refused } from "./plan.ts";
 
 /** Above any usual stickiness, so that the resource leaves the primary again when a replica returns. */
@@ -34,7 +33,7 @@ export function expanded(cib: Element, sentence: string): readonly string[] | Re
 
   const [top = place.element] = place.parents;
   const service = readResource(configurationAt(cib, lastWritten(cib)), top);
-  if (!canBePromoted(service)) {
+  if (!isPromotable(service)) {
     const command = commandLine("constraint", "add", subject, "with", id);
     return { refused: `${id} is not promotable, so it has no replica. Use: ${command}`, code: "not-promotable" };
   }
@@ -49,8 +48,7 @@ export function expanded(cib: Element, sentence: string): readonly string[] | Re
   // Also ban the nodes whose replica has no promotion score: it is starting, being copied, behind or damaged. The ban
   // is possible only for an anonymous clone of a primitive, which has that score in one node attribute.
   const [content] = service.children;
-  if (!isClone(top) || content?.config.name !== "primitive" || isTrue(service.meta.get("globally-unique")))
-    return colocations;
+  if (!isClone(top) || content?.config.name !== "primitive" || clonePoolOf(service).unique) return colocations;
 
   const attribute = `master-${content.id}`;
   return [...colocations, `${subject} never-on nodes where not_defined ${attribute} or ${attribute} lt 0`];

@@ -5,7 +5,7 @@ import { childNamed, childrenNamed, type Element, element, sameElement } from ".
 import { configurationAt } from "../cib/configuration.ts";
 import { idOf } from "../cib/elements.ts";
 import { lastWritten } from "../cib/moment.ts";
-import { permanentAttributes } from "../cib/node-attributes.ts";
+import { hasMode, permanentAttributes } from "../cib/node-attributes.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
@@ -15,7 +15,7 @@ import { activitiesIn } from "../status/kinds.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { formatInstant } from "../values/iso8601.ts";
-import { isPromotedRole, isTrue } from "../values/text.ts";
+import { isPromotedRole } from "../values/text.ts";
 import {
   deleteConstraint,
   type EditResult,
@@ -167,7 +167,7 @@ function unavailabilityNote(cib: Element, { nodes }: ClusterStatus, name: string
 }
 
 function hasPermanentStandby(cib: Element, name: string): boolean {
-  return isTrue(permanentAttributes(configurationAt(cib, lastWritten(cib)), name).get("standby"));
+  return hasMode(permanentAttributes(configurationAt(cib, lastWritten(cib)), name), "standby");
 }
 
 function untilText(options: MoveOptions): string {

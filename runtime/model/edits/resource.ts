@@ -2,14 +2,15 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { idOf } from "../cib/elements.ts";
+import { roleLimitIn, unmanages } from "../cib/resource-settings.ts";
 import { isResource } from "../cib/resources.ts";
-import { isPromotedRole, isTrue, isUnpromotedRole, sameText } from "../values/text.ts";
+import { isUnpromotedRole } from "../values/text.ts";
 import { defaultsTarget, metaTarget } from "./meta.ts";
 import { deleteOption, type OptionTarget, readOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan, type ResourcePlace, resourcePlaces } from "./plan.ts";
 
 export function isStopped(element: Element): boolean {
-  return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
+  return roleLimitIn(readOption(metaTarget({ element, path: [] }), "target-role")) === "Stopped";
 }
 
 /**
@@ -27,7 +28,7 @@ export function startEdits(cib: Element, id: string, selected: readonly string[]
     };
   }
   const optionTarget = metaTarget(place);
-  const isStoppedByDefault = readOption(defaultsTarget(cib), "target-role")?.toLowerCase() === "stopped";
+  const isStoppedByDefault = roleLimitIn(readOption(defaultsTarget(cib), "target-role")) === "Stopped";
   const edits = isStoppedByDefault
     ? setOption(cib, optionTarget, "target-role", "Started")
     : deleteOption(optionTarget, "target-role");
@@ -41,6 +42,7 @@ export function stopEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
 
+  const isActiveRole = (role: string): boolean => roleLimitIn(role) === undefined;
   const edits = [
     ...setOption(cib, metaTarget(place), "target-role", "Stopped"),
     ...overridesBelow(cib, place, "target-role", isActiveRole).flatMap((target) => deleteOption(target, "target-role")),
@@ -75,10 +77,6 @@ function stopNotes(cib: Element, place: ResourcePlace): string[] {
   return notes;
 }
 
-function isActiveRole(role: string): boolean {
-  return sameText(role, "Started") || isPromotedRole(role);
-}
-
 /**
  * The members whose own value of a meta attribute passes `isMeant`, and so overrides this resource's. Fence devices are
  * left out, and keep their value.
@@ -93,7 +91,10 @@ function overridesBelow(
     .flatMap((member) => resourcePlaces(cib).get(idOf(member)) ?? [])
     .filter(({ isFenceDevice }) => !isFenceDevice)
     .map(metaTarget)
-    .filter((target) => isMeant(readOption(target, name) ?? ""));
+    .filter((target) => {
+      const value = readOption(target, name);
+      return value !== undefined && isMeant(value);
+    });
 }
 
 /** Makes a resource managed (`wanted`) or unmanaged. `selected`: the resources that the same command changes. */
@@ -103,9 +104,10 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
 
   const optionTarget = metaTarget(place);
   if (!wanted) {
+    const manages = (value: string): boolean => !unmanages("is-managed", value);
     const edits = [
       ...setOption(cib, optionTarget, "is-managed", "false"),
-      ...overridesBelow(cib, place, "is-managed", isTrue).flatMap((target) => deleteOption(target, "is-managed")),
+      ...overridesBelow(cib, place, "is-managed", manages).flatMap((target) => deleteOption(target, "is-managed")),
     ];
     if (edits.length === 0) return plan([], `"${id}" is already unmanaged.`);
     const notes = ["Its monitors keep running. The cluster neither starts nor stops it, even if it fails."];
@@ -119,7 +121,7 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
     };
   }
 
-  const isUnmanagedByDefault = isFalse(readOption(defaultsTarget(cib), "is-managed"));
+  const isUnmanagedByDefault = unmanages("is-managed", readOption(defaultsTarget(cib), "is-managed"));
   const edits = isUnmanagedByDefault
     ? setOption(cib, optionTarget, "is-managed", "true")
     : deleteOption(optionTarget, "is-managed");
@@ -130,11 +132,7 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
 }
 
 export function isUnmanaged(element: Element): boolean {
-  return isFalse(readOption(metaTarget({ element, path: [] }), "is-managed"));
-}
-
-function isFalse(value: string | undefined): boolean {
-  return value !== undefined && !isTrue(value);
+  return unmanages("is-managed", readOption(metaTarget({ element, path: [] }), "is-managed"));
 }
 
 function membersBelow(parent: Element): Element[] {

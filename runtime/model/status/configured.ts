@@ -4,6 +4,8 @@
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { valuesOf } from "../cib/attribute-sets.ts";
 import { type Configuration, variableParts } from "../cib/configuration.ts";
+import { poolOf } from "../cib/pools.ts";
+import { failureTimeoutMsOf, isManaged, migrationThresholdOf } from "../cib/resource-settings.ts";
 import {
   agentOf,
   baseId,
@@ -15,17 +17,15 @@ import {
   writtenOperations,
 } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { parseIntervalMs } from "../values/duration.ts";
-import { parseBoolean } from "../values/text.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
-import { isKeptUnpromoted, isPromotable, stoppedStatus, topOf } from "./resources.ts";
+import { isKeptUnpromoted, stoppedStatus, topOf } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
 interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs" | "onFail"> {
   readonly id: string;
   readonly agent: string;
   readonly isDisabled: boolean;
-  readonly migrationThreshold: string | undefined;
+  readonly migrationThreshold: number;
   readonly isManaged: boolean;
   /** False inside a bundle, and in a clone without instances. */
   readonly isProbed: boolean;
@@ -77,17 +77,18 @@ function stopPolicyOf(resource: ConfiguredResource, configuration: Configuration
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
   const { id, meta } = resource;
   const top = topOf(resource);
+  const { promotable = false, size } = poolOf(top) ?? {};
   return {
     id,
     agent: agentOf(resource),
     isDisabled: isDisabled(resource),
-    promotable: isPromotable(top),
-    failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
-    migrationThreshold: meta.get("migration-threshold"),
+    promotable,
+    failureTimeoutMs: failureTimeoutMsOf(meta),
+    migrationThreshold: migrationThresholdOf(meta),
     onFail: stopPolicyOf(resource, configuration),
-    isManaged: parseBoolean(meta.get("is-managed")) !== false && parseBoolean(meta.get("maintenance")) !== true,
-    isProbed: top.config.name !== "bundle" && top.meta.get("clone-max") !== "0",
-    wantsPromotion: isPromotable(top) && !isKeptUnpromoted(resource),
+    isManaged: isManaged(meta),
+    isProbed: top.config.name !== "bundle" && size !== 0,
+    wantsPromotion: promotable && !isKeptUnpromoted(resource),
   };
 }
 

@@ -7,10 +7,10 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten, type Moment } from "../cib/moment.ts";
+import { hasMode } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { baseId } from "../cib/resources.ts";
 import { historiesOf } from "../history/entries.ts";
-import { isTrue } from "../values/text.ts";
 import { readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
 
@@ -31,7 +31,7 @@ export function clusterNodes(cib: Element, quorumState?: QuorumState, moment = l
     name,
     online: state === "online",
     ...(type === "remote" ? { remote: true } : {}),
-    ...(isTrue(attributes.get("maintenance")) ? { maintenance: true } : {}),
+    ...(hasMode(attributes, "maintenance") ? { maintenance: true } : {}),
   }));
 }
 

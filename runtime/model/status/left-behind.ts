@@ -6,6 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { assignmentFor, assignmentsOf, effectiveValues } from "../cib/attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
+import { unmanages } from "../cib/resource-settings.ts";
 import { isResource } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
@@ -14,7 +15,7 @@ import { handoverId } from "../records/handover.ts";
 import { lifetimeOf } from "../records/lifetimes.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { isTrue, parseBoolean } from "../values/text.ts";
+import { isTrue } from "../values/text.ts";
 import type { LeftBehind } from "./schema.ts";
 
 export type Override = Omit<LeftBehind, "sinceEpochMs">;
@@ -96,9 +97,8 @@ function resourceLeftovers(parent: Element | undefined, input: RuleInput, found:
 }
 
 function resourceLeftover(id: string, { name, value, ...source }: Option): Override[] {
-  const unmanaged = name === "is-managed" && parseBoolean(value) === false;
-  if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
-  const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
+  if (!unmanages(name, value)) return [];
+  const text = name === "is-managed" ? `${id} is not managed` : `${id} is in maintenance`;
   const command = commandLine("resource", "update", id, "--meta", `${name}=`);
   return [{ kind: "maintenance", text, command, resource: id, metaAttribute: name, ...source }];
 }

@@ -6,6 +6,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
+import { hasMode } from "../cib/node-attributes.ts";
 import { isLost, LAST_HEARD, type RemoteNode } from "../cib/remote-nodes.ts";
 import { historiesOf } from "../history/entries.ts";
 import { awaitsKey, lacksKey, mayRunServices } from "../records/remote-access.ts";
@@ -180,7 +181,7 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
 
   // A node that the cluster leaves alone keeps its services, and is not fenced for a connection that was closed on
   // purpose.
-  const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
+  const isLeftAlone = !isManaged || hasMode(node.attributes, "maintenance") || awaitsConnection(node);
   if (resources > 0 && isLeftAlone) {
     if (!(isBroken || hasBroken) || hasLeft(node)) return leftRunning(node, evidence);
     if (!isManaged) return LOST_UNMANAGED;
@@ -279,7 +280,7 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
     if (servicesOn(node, evidence) === 0 || (!runs && !isManaged))
       return absent(node, runs ? "unreachable" : "stopped", evidence);
 
-    const isSpared = isTrue(node.attributes.get("maintenance")) && !isDown(host) && !isDown(node.name);
+    const isSpared = hasMode(node.attributes, "maintenance") && !isDown(host) && !isDown(node.name);
     if ((!isManaged || isSpared) && hasLeft(node)) return leftRunning(node, evidence);
     if (!isManaged) return LOST_UNMANAGED;
 

@@ -1,11 +1,12 @@
 // Builds the status's resource tree from the configuration and the operation histories.
 
 import { append } from "../../kernel/objects.ts";
+import { isPromotable, poolOf } from "../cib/pools.ts";
 import type { RemoteNode } from "../cib/remote-nodes.ts";
-import { engineOf, promotedReplicas } from "../cib/replicas.ts";
+import { isUnmanagedBy, roleLimitOf } from "../cib/resource-settings.ts";
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { compareText, isUnpromotedRole, parseBoolean } from "../values/text.ts";
+import { compareText } from "../values/text.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -24,22 +25,14 @@ export function* resourceTree(
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
-export function isPromotable({ config, meta }: ConfiguredResource): boolean {
-  const engine = config.name === "bundle" ? engineOf(config) : undefined;
-  if (engine !== undefined) return promotedReplicas(engine) > 0;
-  return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
-}
-
 export function topOf(resource: ConfiguredResource): ConfiguredResource {
   return resource.parent === undefined ? resource : topOf(resource.parent);
 }
 
 /** True in a promotable clone whose options keep all instances unpromoted. */
 export function isKeptUnpromoted(primitive: ConfiguredResource): boolean {
-  const top = topOf(primitive);
-  if (!isPromotable(top)) return false;
-  const promotedMax = top.meta.get("promoted-max") ?? top.meta.get("master-max");
-  return promotedMax === "0" || isUnpromotedRole(primitive.meta.get("target-role"));
+  const pool = poolOf(topOf(primitive));
+  return pool?.promotable === true && (pool.promotedMax === 0 || roleLimitOf(primitive.meta) === "Unpromoted");
 }
 
 function kindOf(resource: ConfiguredResource): ResourceStatus["kind"] {
@@ -73,8 +66,8 @@ export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
     ...(kind === "primitive" ? { agent: agentOf(resource) } : {}),
     ...(kind === "primitive" && isKeptUnpromoted(resource) ? { keptUnpromoted: true } : {}),
     disabled: isDisabled(resource),
-    managed: parseBoolean(meta.get("is-managed")) !== false,
-    maintenance: parseBoolean(meta.get("maintenance")) === true,
+    managed: !isUnmanagedBy(meta, "is-managed"),
+    maintenance: isUnmanagedBy(meta, "maintenance"),
     orphan: false,
     failed: false,
     activities: [],

@@ -2,11 +2,12 @@
 
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { serviceNameProblem } from "../agent-names.ts";
+import { turnsFencingOff } from "../cib/properties.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
 import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule-dates.ts";
-import { isTrue, parseBoolean } from "../values/text.ts";
+import { parseBoolean } from "../values/text.ts";
 import { parseSelector } from "../xpath/parse.ts";
 import { type Diagnostics, shownValue } from "./diagnostic.ts";
 import { checkIneffective } from "./ineffective.ts";
@@ -191,7 +192,7 @@ function checkFencing(survey: Survey, problems: Diagnostics): void {
   if (first === undefined || resources.some((found) => classOf(found, survey) === "stonith")) return;
   for (const pair of foundNamed(survey, "nvpair")) {
     const { name, value } = pair.element.attributes;
-    if ((name === "stonith-enabled" || name === "fencing-enabled") && !isTrue(value)) return;
+    if (turnsFencingOff(name, value)) return;
     if (name === UNFENCED && parseBoolean(value) !== false) return;
   }
   const text =

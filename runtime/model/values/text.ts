@@ -14,8 +14,23 @@ export function isTrue(text: string | undefined): boolean {
   return text !== undefined && parseBoolean(text) === true;
 }
 
-export const isPromotedRole = (role = ""): boolean => /^(?:promoted|master)$/i.test(role);
-export const isUnpromotedRole = (role = ""): boolean => /^(?:unpromoted|slave)$/i.test(role);
+export type Role = "Stopped" | "Started" | "Unpromoted" | "Promoted";
+
+const ROLES = new Map<string, Role>([
+  ["stopped", "Stopped"],
+  ["started", "Started"],
+  ["unpromoted", "Unpromoted"],
+  ["slave", "Unpromoted"],
+  ["promoted", "Promoted"],
+  ["master", "Promoted"],
+]);
+
+export function parseRole(text: string | undefined): Role | undefined {
+  return text === undefined ? undefined : ROLES.get(text.toLowerCase());
+}
+
+export const isPromotedRole = (role?: string): boolean => parseRole(role) === "Promoted";
+export const isUnpromotedRole = (role?: string): boolean => parseRole(role) === "Unpromoted";
 
 /** Undefined for invalid JSON. */
 export function tryParseJson(text: string): unknown {

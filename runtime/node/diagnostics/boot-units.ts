@@ -4,11 +4,11 @@ import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
 import { unitProperty } from "../../../sdk/systemd/properties.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { isUnmanagedBy } from "../../model/cib/resource-settings.ts";
 import { unitNameOf } from "../../model/plugins/traits.ts";
 import { runnableOn } from "../../model/records/preflight/targets.ts";
 import { type Definition, definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import { untiedUnits } from "../../model/unit-dependencies.ts";
-import { parseBoolean } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import { familyFindings, familyOf, relationsOf, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
@@ -36,7 +36,7 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
   const all = [...primitivesById(configurationAt(cib, moment)).values()]
     // "lasting": a temporary ban, such as that of a move, does not exclude the node.
     .filter(runnableOn(cib, node, moment, "lasting"))
-    .filter(({ meta, parent }) => parseBoolean(meta.get("is-managed")) !== false && parent?.config.name !== "bundle")
+    .filter(({ meta, parent }) => !isUnmanagedBy(meta, "is-managed") && parent?.config.name !== "bundle")
     .flatMap((resource) => unitsOf(definitionOn(cib, resource, node, moment)));
   const units = all.filter(({ name }) => UNIT_NAME.test(name)).slice(0, MAX_UNITS);
 

@@ -6,11 +6,11 @@
 import { resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { isUnmanagedBy } from "../../model/cib/resource-settings.ts";
 import { traitValues } from "../../model/plugins/traits.ts";
 import { mountPointsOf } from "../../model/records/preflight/suppliers.ts";
 import { runnableOn } from "../../model/records/preflight/targets.ts";
 import { definitionOn, primitivesById } from "../../model/records/preflight.ts";
-import { parseBoolean } from "../../model/values/text.ts";
 import { unescapedField } from "../../os/files/mounts.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { deviceNumber } from "../../os/files/storage.ts";
@@ -63,7 +63,7 @@ function clusterVolumes(cib: Element, node: string): (Volume & { readonly resour
   const moment = momentNow();
   return [...primitivesById(configurationAt(cib, moment)).values()]
     .filter(runnableOn(cib, node, moment, "lasting"))
-    .filter(({ meta, parent }) => parseBoolean(meta.get("is-managed")) !== false && parent?.config.name !== "bundle")
+    .filter(({ meta, parent }) => !isUnmanagedBy(meta, "is-managed") && parent?.config.name !== "bundle")
     .flatMap((resource) => {
       const definition = definitionOn(cib, resource, node, moment);
       const [directory] = mountPointsOf(definition);

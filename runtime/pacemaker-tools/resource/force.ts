@@ -19,6 +19,7 @@ import { formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { roleLimitOf } from "../../model/cib/resource-settings.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { bundledManifest, checkUse } from "../../plugin-host/describing.ts";
 import { callDirectly } from "../../plugin-host/installed-agents.ts";
@@ -248,7 +249,7 @@ async function refuseSecondCopy(session: Session, instance: Instance): Promise<v
 async function startByCluster(call: ResourceCall, session: Session, { primitive }: Instance): Promise<Result> {
   const { id, meta } = primitive;
   await checkDebugStart(session, id);
-  if (meta.get("target-role")?.toLowerCase() === "stopped")
+  if (roleLimitOf(meta) === "Stopped")
     throw failure(
       "unimplemented",
       `${id} is disabled, and only the cluster can start a plugin. Use "systole resource debug-start ${id}".`,

@@ -5,8 +5,9 @@ import { recordedNodes } from "../../formats/status/history.ts";
 import { isUnique, type Resource, runningOn, treeOf } from "../../formats/status/resources.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { allowsUnhealthyNodes, isUnmanagedBy, roleLimitOf } from "../../model/cib/resource-settings.ts";
 import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";
-import { isTrue, sameText } from "../../model/values/text.ts";
+import { sameText } from "../../model/values/text.ts";
 import type { Cluster, Node } from "../../services/scheduler/mod.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { parentElement, textElement } from "../output.ts";
@@ -74,25 +75,24 @@ export function obstaclesOf(
   const { meta } = resource.definition;
   const { id, pool } = resource.service;
   const lockNode = lockNodeOf(resource);
-  const role = meta.get("target-role")?.toLowerCase() ?? "";
+  const roleLimit = roleLimitOf(meta);
   const { healthStrategy } = cluster.definitions.properties;
-  const needsHealthyNode =
-    ["only-green", "migrate-on-red"].includes(healthStrategy) && !isTrue(meta.get("allow-unhealthy-nodes"));
+  const needsHealthyNode = ["only-green", "migrate-on-red"].includes(healthStrategy) && !allowsUnhealthyNodes(meta);
   const unhealthy =
     needsHealthyNode &&
     (node === undefined ? cluster.nodes : [node]).every((candidate) => isUnhealthy(cluster, candidate));
 
   // Each row: the attribute in XML, whether the obstacle applies, and its text.
   const found = [
-    ["remain_stopped", role === "stopped", `Configuration specifies '${id}' should remain stopped`],
+    ["remain_stopped", roleLimit === "Stopped", `Configuration specifies '${id}' should remain stopped`],
     [
       "promotable",
-      pool?.promotable === true && /^(unpromoted|slave)$/.test(role),
+      pool?.promotable === true && roleLimit === "Unpromoted",
       `Configuration specifies '${id}' should not be promoted`,
     ],
     [
       "unmanaged",
-      !isTrue(meta.get("is-managed") ?? "true"),
+      isUnmanagedBy(meta, "is-managed"),
       `Configuration prevents cluster from stopping or starting unmanaged '${id}'`,
     ],
     ["locked-to", lockNode !== undefined, `'${id}' is locked to node ${lockNode?.name} due to shutdown`],

@@ -5,12 +5,12 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { ProblemCode } from "../../../kernel/error-codes.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
+import { isPromotable } from "../../../model/cib/pools.ts";
 import { sharedAddresses } from "../../../model/cib/virtual-ips.ts";
 import { unknownNodes, unpromotable } from "../../../model/edits/constraint-add.ts";
 import { operationFault } from "../../../model/edits/operations.ts";
 import { allNodes } from "../../../model/edits/plan.ts";
 import { didYouMean, nearest } from "../../../model/nearest.ts";
-import { canBePromoted } from "../../../model/order-graph.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
 import { wasRemoved } from "../../../model/records/roster.ts";
 import { topOf } from "../../../model/status/resources.ts";
@@ -52,7 +52,7 @@ function ineffectiveOperation({ element, parent }: Found, cib: Element, moment: 
   const resource = primitivesById(configurationAt(cib, moment)).get(id);
   // The scheduler runs a monitor with role=Stopped, although no command writes one.
   if (resource === undefined || sameText(element.attributes["role"], "Stopped")) return undefined;
-  return operationFault(element, { id, isPromotable: canBePromoted(topOf(resource)) });
+  return operationFault(element, { id, isPromotable: isPromotable(topOf(resource)) });
 }
 
 function unknownHosts({ element: { attributes } }: Found, cib: Element): string[] {

@@ -113,8 +113,7 @@ function optionsOf(part: Element): Option[] {
 
 function ignoredCapacities(configuration: Configuration): string[] {
   const nodes = childNamed(configuration.element, "nodes")?.children ?? [];
-  const strategy = propertiesIn(configuration).values.get("placement-strategy")?.toLowerCase() ?? "default";
-  if (strategy !== "default" || !nodes.some(hasCapacity)) return [];
+  if (propertiesIn(configuration).placement !== "default" || !nodes.some(hasCapacity)) return [];
   return [
     `Capacities are configured, but ignored, so nodes may be overcommitted. Enforce them with "${commandLine("property", "set", "placement-strategy", "balanced")}", or remove them.`,
   ];

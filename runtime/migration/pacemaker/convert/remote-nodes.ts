@@ -6,10 +6,10 @@ import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { isDisabled } from "../../../model/cib/resources.ts";
 import { isInMembership } from "../../../model/cib/sections.ts";
 import { remoteKeyRecords } from "../../../model/records/cluster-secrets.ts";
 import { topOf } from "../../../model/status/resources.ts";
-import { sameText } from "../../../model/values/text.ts";
 import { activeResources } from "../../../services/controller/status/history.ts";
 import { configuredPrimitives } from "../source/primitives.ts";
 import { blocking, difference, type MigrationNote } from "../types.ts";
@@ -47,8 +47,8 @@ function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
   if (isInMembership(membership)) return "is connected";
 
   const resources = configuredPrimitives(cib).flatMap((resource) => [resource, topOf(resource)]);
-  const role = resources.find((resource) => resource.id === switchOf(node))?.meta.get("target-role");
-  return sameText(role, "Stopped") ? undefined : "may connect at any time";
+  const connection = resources.find((resource) => resource.id === switchOf(node));
+  return connection !== undefined && isDisabled(connection) ? undefined : "may connect at any time";
 }
 
 export function remoteNodeFindings(cib: Element): MigrationNote[] {

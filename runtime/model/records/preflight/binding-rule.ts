@@ -21,7 +21,7 @@ import { hasSurveys, isChecked, preflightOf, primitivesById } from "../preflight
 import { isVacant, rosterOf } from "../roster.ts";
 import { isDeclaredLocal, type JudgedPath, LocalData } from "./local-data.ts";
 import type { Survey } from "./survey.ts";
-import { cloneOf, isPromotable, mayDeclareData, presenceOf } from "./targets.ts";
+import { isPromotable, mayDeclareData, poolAround, presenceOf } from "./targets.ts";
 
 type Data = Survey["data"];
 
@@ -245,5 +245,5 @@ export function isAccepted({ accepted }: DataBinding, node: string): boolean {
 export function bindingIdOf(cib: Element, instance: string, moment: Moment): string | undefined {
   const resource = primitivesById(configurationAt(cib, moment)).get(baseId(instance));
   if (resource === undefined || isPromotable(resource) || !mayDeclareData(resource, cib)) return undefined;
-  return isTrue(cloneOf(resource)?.meta.get("globally-unique")) ? instance : resource.id;
+  return poolAround(resource)?.unique ? instance : resource.id;
 }

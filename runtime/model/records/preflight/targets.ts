@@ -9,8 +9,10 @@ import { cachedPerConfiguration, configurationAt } from "../../cib/configuration
 import { idOf } from "../../cib/elements.ts";
 import { implyingBundle } from "../../cib/implicit-resources.ts";
 import type { Moment } from "../../cib/moment.ts";
-import { ruleAttributes } from "../../cib/node-attributes.ts";
+import { hasMode, ruleAttributes } from "../../cib/node-attributes.ts";
+import { clonePoolOf, type Pool } from "../../cib/pools.ts";
 import { propertiesIn } from "../../cib/properties.ts";
+import { isUnmanagedBy } from "../../cib/resource-settings.ts";
 import { agentOf, type ConfiguredResource, isClone, isDisabled, writtenOperations } from "../../cib/resources.ts";
 import { configuredNodes } from "../../cib/sections.ts";
 import { locatedResources, prerequisitesOf } from "../../dependencies.ts";
@@ -19,7 +21,7 @@ import { traitsOf, traitValues } from "../../plugins/traits.ts";
 import { readHistory } from "../../status/history.ts";
 import { ruleHolds } from "../../values/rule.ts";
 import { INFINITY, parseScore } from "../../values/score.ts";
-import { isPromotedRole, isTrue, parseBoolean, sameText } from "../../values/text.ts";
+import { isPromotedRole, parseBoolean, sameText } from "../../values/text.ts";
 import { type Definition, definitionOn, primitivesById, type SightedState } from "../preflight.ts";
 import { mountPointsOf } from "./suppliers.ts";
 
@@ -43,9 +45,14 @@ export function cloneOf(resource: ConfiguredResource): ConfiguredResource | unde
   return lineageOf(resource).find(({ config }) => isClone(config));
 }
 
-export function isPromotable(resource: ConfiguredResource): boolean {
+/** The pool of the clone that the resource is in. */
+export function poolAround(resource: ConfiguredResource): Pool | undefined {
   const clone = cloneOf(resource);
-  return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
+  return clone && clonePoolOf(clone);
+}
+
+export function isPromotable(resource: ConfiguredResource): boolean {
+  return poolAround(resource)?.promotable === true;
 }
 
 /**
@@ -58,9 +65,9 @@ export function isOnOneNode(resource: ConfiguredResource): boolean {
 
 /** The states in which only one node may have an instance. */
 export function exclusiveStates(resource: ConfiguredResource): readonly SightedState[] {
-  const meta = cloneOf(resource)?.meta;
-  if (!meta || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1") return ["running", "promoted"];
-  return (meta.get("promoted-max") ?? meta.get("master-max") ?? "1") === "1" ? ["promoted"] : [];
+  const pool = poolAround(resource);
+  if (pool === undefined || pool.unique || pool.size === 1) return ["running", "promoted"];
+  return !pool.promotable || pool.promotedMax === 1 ? ["promoted"] : [];
 }
 
 /**
@@ -162,13 +169,13 @@ export function runnableOn(cib: Element, node: string, moment: Moment, bans: Ban
 
 function isNodeInMaintenance(cib: Element, node: string, moment: Moment): boolean {
   const { maintenance } = propertiesIn(configurationAt(cib, moment));
-  return maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
+  return maintenance || hasMode(ruleAttributes(cib, moment, node), "maintenance");
 }
 
 /** Returns a test of whether a primitive is in maintenance on the node. */
 export function pausedOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
   const isNodePaused = isNodeInMaintenance(cib, node, moment);
-  return ({ meta }) => isNodePaused || isTrue(meta.get("maintenance"));
+  return ({ meta }) => isNodePaused || isUnmanagedBy(meta, "maintenance");
 }
 
 function isService(resource: ConfiguredResource): boolean {
@@ -238,19 +245,19 @@ export function presencesIn(nodeState: Element | undefined): Map<string, Presenc
 export function startMeta(cib: Element, resource: ConfiguredResource, node: string): Record<string, string> {
   const written = [...resource.meta].filter(([name]) => !Object.hasOwn(resource.config.attributes, name));
   const meta = Object.fromEntries(written.map(([name, value]) => [name.replaceAll("-", "_"), value]));
-  if (cloneOf(resource) === undefined) return { ...meta, on_node: node };
+  const pool = poolAround(resource);
+  if (pool === undefined) return { ...meta, on_node: node };
 
   const { promoted_max = meta["master_max"] ?? "1", promoted_node_max = meta["master_node_max"] ?? "1" } = meta;
   const ofPromotion = { promoted_max, promoted_node_max, master_max: promoted_max, master_node_max: promoted_node_max };
-  const flag = (name: string): string => `${parseBoolean(meta[name]) ?? false}`;
   return {
     clone_max: `${configuredNodes(cib).length}`,
     clone_node_max: "1",
     ...meta,
-    ...(isPromotable(resource) && ofPromotion),
+    ...(pool.promotable && ofPromotion),
     clone: "0",
-    globally_unique: flag("globally_unique"),
-    notify: flag("notify"),
+    globally_unique: `${pool.unique}`,
+    notify: `${pool.notify}`,
     on_node: node,
   };
 }
@@ -277,8 +284,8 @@ export function hasMovingData(resource: ConfiguredResource, cib: Element): boole
   const isStateless = parseBoolean(resource.meta.get("stateless")) ?? traitsOf(agentOf(resource), cib).stateless;
   if (isStateless || resource.parent?.config.name === "bundle") return false;
 
-  const meta = cloneOf(resource)?.meta;
-  return !meta || isPromotable(resource) || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1";
+  const pool = poolAround(resource);
+  return pool === undefined || pool.promotable || pool.unique || pool.size === 1;
 }
 
 /** Whether a survey may find data of the resource that has to move. Only plugins and file systems declare any. */

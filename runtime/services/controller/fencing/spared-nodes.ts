@@ -5,11 +5,10 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumNode, SparedNode } from "../../../kernel/quorum/types.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
-import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
+import { hasMode, nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import { holdOf } from "../../../model/records/cluster-stop.ts";
 import { KEPT_SERVICES, KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
-import { isTrue } from "../../../model/values/text.ts";
 
 /** The nodes to spare, each with the reason. Reads only the configuration, because a starting node has no status. */
 export function sparedNodes(cib: Element, moment: Moment, nodes: readonly QuorumNode[]): SparedNode[] {
@@ -24,8 +23,7 @@ function causeOf(cib: Element, moment: Moment, { id, name }: QuorumNode): string
   if (holdOf(cib) !== undefined) return 'the cluster was stopped with "systole cluster stop"';
   if (!startupFencing) return "startup-fencing is false";
   if (maintenance) return "the cluster is in maintenance";
-  if (isTrue(nodeAttributes(configurationAt(cib, moment), `${id}`).get("maintenance")))
-    return `${name} is in maintenance`;
+  if (hasMode(nodeAttributes(configurationAt(cib, moment), `${id}`), "maintenance")) return `${name} is in maintenance`;
 
   const hasKeptServices = [KEPT_STATE, KEPT_SERVICES].some((record) => nodeRecord(cib, `${id}`, record) !== undefined);
   return hasKeptServices ? `${name} has left services running` : undefined;

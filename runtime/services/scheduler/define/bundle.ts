@@ -1,26 +1,18 @@
 // Bundles: the address, container and connection that each replica implies.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { childNamed } from "../../../kernel/cib/element.ts";
 import { CONNECTION_AGENT } from "../../../model/agent-names.ts";
-import {
-  engineOf,
-  promotedReplicas,
-  type ReplicaHost,
-  replicaAddress,
-  replicaCount,
-  replicaHosts,
-} from "../../../model/cib/replicas.ts";
+import { bundlePoolOf } from "../../../model/cib/pools.ts";
+import { engineOf, type ReplicaHost, replicaAddress, replicaHosts } from "../../../model/cib/replicas.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
-import { countOf } from "../../../model/values/score.ts";
-import { isTrue } from "../../../model/values/text.ts";
 import type { PlanRemark } from "../result.ts";
 import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT, resizedOptions } from "./container.ts";
-import type { Bundle, Environment, Pool, Primitive, Replica } from "./definitions.ts";
+import type { Bundle, Environment, Primitive, Replica } from "./definitions.ts";
 import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
 import { type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
 import { errorIn } from "./problems.ts";
-import { clonePoolOf, settingsOf, withSinglePrimary } from "./settings.ts";
+import { settingsOf, withSinglePrimary } from "./settings.ts";
 
 const ADDRESS_AGENT = { class: "ocf", provider: "heartbeat", type: "IPaddr2" };
 const MONITOR = { name: "monitor", interval: "60s" };
@@ -41,7 +33,7 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
     return errorIn(id, "bundle-without-network", text);
   }
 
-  const pool = withSinglePrimary(poolOf(resource, engine, network), resource, environment.configuration);
+  const pool = withSinglePrimary(bundlePoolOf(resource, engine), resource, environment.configuration);
   const hosts = replicaHosts(config, engine);
   const blueprint = { bundle: config, engine, network, hasContent: inner !== undefined, hosts };
   const content = inner && primitiveOf(environment, inner, { cloned: true, promotable: pool.promotable });
@@ -55,27 +47,6 @@ export function bundleOf(environment: Environment, resource: ConfiguredResource)
     replicas: hosts.map((host, index) => replicaOf({ environment, resource, blueprint, content }, host, index)),
     content,
     pool,
-  };
-}
-
-function poolOf({ meta, children: [inner] }: ConfiguredResource, engine: Element, network: Blueprint["network"]): Pool {
-  const promotedMax = promotedReplicas(engine);
-
-  // Without addresses of their own, two replicas on a node would share the control port.
-  const sharesPort = inner !== undefined && network["ip-range-start"] === undefined;
-  const perNode = sharesPort ? 1 : Math.max(1, countOf(engine.attributes["replicas-per-host"]) ?? 0);
-
-  // A bundle takes a clone's options, unless its engine's attributes decide.
-  const options = new Map(meta);
-  if (promotedMax > 0) options.set("promotable", "true").set("promoted-max", `${promotedMax}`);
-
-  return {
-    ...clonePoolOf(options, true),
-    size: replicaCount(engine),
-    perNode,
-    unique: perNode > 1,
-    notify: isTrue(meta.get("notify") ?? inner?.meta.get("notify")),
-    ordered: true,
   };
 }
 

@@ -4,10 +4,12 @@ import { childNamed, childrenNamed, type Element, withChildren } from "../../../
 import { earliest } from "../../../kernel/machine.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import { type Configuration, configurationAt, hasDateRules, variableParts } from "../../../model/cib/configuration.ts";
+import { clonePoolOf } from "../../../model/cib/pools.ts";
 import { readProperties } from "../../../model/cib/properties.ts";
 import { engineOf } from "../../../model/cib/replicas.ts";
+import { isOrderedGroup } from "../../../model/cib/resource-settings.ts";
 import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
-import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
+import { parseBoolean, sameText } from "../../../model/values/text.ts";
 import type { PlanRemark } from "../result.ts";
 import { bundleOf } from "./bundle.ts";
 import type { Clone, Definition, Definitions, Environment, Group, Primitive, Replica, Shared } from "./definitions.ts";
@@ -24,10 +26,7 @@ import {
   sizeProblems,
   unknownKind,
 } from "./problems.ts";
-import { clonePoolOf, settingsOf, withSinglePrimary } from "./settings.ts";
-
-/** The agent classes that take parameters. */
-const PARAMETERIZED = new Set(["ocf", "stonith"]);
+import { settingsOf, withSinglePrimary } from "./settings.ts";
 
 interface Reading {
   readonly environment: Environment;
@@ -167,8 +166,7 @@ function groupOf(reading: Reading, resource: ConfiguredResource, position: Posit
     return ignore(reading, errorIn(id, "group-empty", `Group "${id}" has no members, so it is ignored.`));
   }
 
-  // A clone's `ordered` is inherited like any other meta attribute.
-  const ordered = parseBoolean(meta.get("ordered")) ?? true;
+  const ordered = isOrderedGroup(meta);
   const colocated = parseBoolean(meta.get("collocated")) ?? true;
   const settings = settingsOf(reading.environment, meta, position);
   return { kind: "group", id, element: config, meta, settings, members, ordered, colocated };
@@ -176,7 +174,8 @@ function groupOf(reading: Reading, resource: ConfiguredResource, position: Posit
 
 function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefined {
   const { id, config, meta, children } = resource;
-  const position = { cloned: true, promotable: isTrue(meta.get("promotable")) };
+  const configured = clonePoolOf(resource);
+  const position = { cloned: true, promotable: configured.promotable };
 
   const [inner] = children;
   const content = inner && (inner.config.name === "group" ? groupOf : memberOf)(reading, inner, position);
@@ -187,9 +186,8 @@ function cloneOf(reading: Reading, resource: ConfiguredResource): Clone | undefi
   if (position.promotable) reading.problems.push(...promotionProblems(primitivesWithin(content)));
   reading.problems.push(...sizeProblems(id, "clone-max", meta.get("clone-max")));
 
-  const canBeUnique = primitivesWithin(content).every(({ agent }) => PARAMETERIZED.has(agent.class));
   const settings = settingsOf(reading.environment, meta, position);
-  const pool = withSinglePrimary(clonePoolOf(meta, canBeUnique), resource, reading.environment.configuration);
+  const pool = withSinglePrimary(configured, resource, reading.environment.configuration);
   return { kind: "clone", id, element: config, meta, settings, content, pool };
 }
 

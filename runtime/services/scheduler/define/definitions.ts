@@ -2,6 +2,7 @@
 // section.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { Pool } from "../../../model/cib/pools.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import type { RuleInput } from "../../../model/values/rule.ts";
 import type { PlacedRole, PlanRemark, ScheduleOptions } from "../result.ts";
@@ -114,26 +115,6 @@ export interface Group extends Common {
   readonly members: readonly Primitive[];
   readonly ordered: boolean;
   readonly colocated: boolean;
-}
-
-/** How many copies a clone or bundle has, and how they relate. */
-export interface Pool {
-  /** Absent if it defaults to the number of nodes. */
-  readonly size?: number | undefined;
-  /** It has globally-unique=true, but its agent takes no parameters. Its size is at most the number of nodes. */
-  readonly forcedAnonymous?: boolean;
-  /** clone-node-max, or replicas-per-host. */
-  readonly perNode: number;
-  /** clone-min. */
-  readonly minimum: number;
-  readonly promotable: boolean;
-  readonly promotedMax: number;
-  readonly promotedPerNode: number;
-  /** The copies have identities (globally-unique). Otherwise they are anonymous, and so interchangeable. */
-  readonly unique: boolean;
-  readonly notify: boolean;
-  readonly ordered: boolean;
-  readonly interleave: boolean;
 }
 
 export interface Clone extends Common {

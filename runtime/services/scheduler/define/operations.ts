@@ -6,10 +6,9 @@ import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../model/operations.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { parseInstant } from "../../../model/values/iso8601.ts";
-import { compareText, parseBoolean } from "../../../model/values/text.ts";
+import { compareText, parseBoolean, parseRole } from "../../../model/values/text.ts";
 import type { Environment, NodeValues, OnFail, Operation, Primitive } from "./definitions.ts";
 import { parametersOf } from "./parameters.ts";
-import { parseRole } from "./roles.ts";
 import { choiceOf } from "./settings.ts";
 
 /** An <op> with the old name "migrate" configures both. */

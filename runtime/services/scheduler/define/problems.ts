@@ -6,9 +6,9 @@ import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { promotionProblem } from "../../../model/clone-requirements.ts";
 import { leadingInteger, MAX_COUNT } from "../../../model/values/score.ts";
+import { parseRole } from "../../../model/values/text.ts";
 import type { PlanRemark } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
-import { parseRole } from "./roles.ts";
 
 export function errorIn(element: string, code: EventCode, text: string): PlanRemark {
   return { severity: "error", code, element, text };

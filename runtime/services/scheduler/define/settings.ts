@@ -1,15 +1,23 @@
-// The meaning of meta attributes: a resource's settings and a clone's pool, with their defaults.
+// A resource's settings, from its meta attributes and the cluster's properties. The attributes that other code reads too
+// are interpreted in model/cib/resource-settings.ts and model/cib/pools.ts.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { Pool } from "../../../model/cib/pools.ts";
+import {
+  allowsUnhealthyNodes,
+  failureTimeoutMsOf,
+  isManaged,
+  isUnmanagedBy,
+  migrationThresholdOf,
+  roleLimitOf,
+} from "../../../model/cib/resource-settings.ts";
 import { agentOf, type ConfiguredResource, primitivesOf } from "../../../model/cib/resources.ts";
 import { traitsOf } from "../../../model/plugins/traits.ts";
 import { FOLLOW_CARRIER } from "../../../model/records/carrier.ts";
 import { strayCopyNode } from "../../../model/records/patch-turn.ts";
-import { parseIntervalMs } from "../../../model/values/duration.ts";
-import { countOf, INFINITY, parseScore } from "../../../model/values/score.ts";
+import { parseScore } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
-import type { Environment, Pool, Settings, Values } from "./definitions.ts";
-import { parseRole } from "./roles.ts";
+import type { Environment, Settings, Values } from "./definitions.ts";
 
 /** What the defaults depend on. */
 export interface Traits {
@@ -36,24 +44,24 @@ export function settingsOf(environment: Environment, meta: Values, traits: Trait
     const text = meta.get(name);
     return text === undefined ? undefined : parseScore(text, environment.properties.colors);
   };
-  const maintenance = environment.properties.maintenance || isTrue(meta.get("maintenance"));
-  const threshold = score("migration-threshold") ?? 0;
+  const maintenance = environment.properties.maintenance || isUnmanagedBy(meta, "maintenance");
+  const roleLimit = roleLimitOf(meta);
 
   return {
-    managed: !maintenance && (parseBoolean(meta.get("is-managed")) ?? true),
+    managed: !maintenance && isManaged(meta),
     maintenance,
-    roleLimit: roleLimitOf(meta, traits),
+    roleLimit: roleLimit === "Stopped" || traits.promotable === true ? roleLimit : undefined,
     priority: score("priority") ?? 0,
     stickiness: score("resource-stickiness") ?? (traits.cloned === true ? 1 : 0),
-    migrationThreshold: threshold > 0 ? threshold : INFINITY,
+    migrationThreshold: migrationThresholdOf(meta, environment.properties.colors),
     avoidsCrashLoops: !meta.has("migration-threshold"),
     followsCarrier: isTrue(meta.get(FOLLOW_CARRIER)),
-    failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
+    failureTimeoutMs: failureTimeoutMsOf(meta),
     multipleActive: multipleActiveOf(environment, meta),
     requires: requirementOf(environment, meta, traits),
     allowMigrate: parseBoolean(meta.get("allow-migrate")) ?? traits.isRemote === true,
     critical: parseBoolean(meta.get("critical")) ?? true,
-    allowUnhealthyNodes: isTrue(meta.get("allow-unhealthy-nodes")),
+    allowUnhealthyNodes: allowsUnhealthyNodes(meta),
   };
 }
 
@@ -66,11 +74,6 @@ function multipleActiveOf({ properties }: Environment, meta: Values): Settings["
   if (properties.unfenced) return "stop_unexpected";
   const byDefault = strayCopyNode(properties.values) === undefined ? "stop_start" : "stop_unexpected";
   return choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? byDefault;
-}
-
-function roleLimitOf(meta: Values, { promotable }: Traits): Settings["roleLimit"] {
-  const role = parseRole(meta.get("target-role"));
-  return role === "Stopped" || (role === "Unpromoted" && promotable === true) ? role : undefined;
 }
 
 function requirementOf({ properties, usesUnfencing }: Environment, meta: Values, traits: Traits): Settings["requires"] {
@@ -89,27 +92,4 @@ function requirementOf({ properties, usesUnfencing }: Environment, meta: Values,
 export function withSinglePrimary(pool: Pool, resource: ConfiguredResource, configuration: Element): Pool {
   const allowsOne = (primitive: ConfiguredResource) => traitsOf(agentOf(primitive), configuration).singlePrimary;
   return pool.promotedMax > 1 && primitivesOf(resource).some(allowsOne) ? { ...pool, promotedMax: 1 } : pool;
-}
-
-/** `canBeUnique`: every agent inside takes parameters, and so can tell two copies on one node apart. */
-export function clonePoolOf(meta: Values, canBeUnique: boolean): Pool {
-  const count = (name: string): number | undefined => countOf(meta.get(name));
-  const perNode = count("clone-node-max") ?? 1;
-  const wantsUnique = parseBoolean(meta.get("globally-unique")) ?? perNode > 1;
-  const unique = wantsUnique && canBeUnique;
-  const promotable = isTrue(meta.get("promotable"));
-
-  return {
-    size: count("clone-max"),
-    forcedAnonymous: wantsUnique && !unique,
-    perNode: unique ? perNode : Math.min(perNode, 1),
-    minimum: count("clone-min") ?? 0,
-    promotable,
-    promotedMax: promotable ? (count("promoted-max") ?? count("master-max") ?? 1) : 0,
-    promotedPerNode: promotable ? (count("promoted-node-max") ?? count("master-node-max") ?? 1) : 0,
-    unique,
-    notify: isTrue(meta.get("notify")),
-    ordered: isTrue(meta.get("ordered")),
-    interleave: isTrue(meta.get("interleave")),
-  };
 }

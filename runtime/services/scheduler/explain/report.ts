@@ -4,13 +4,14 @@ import { applyEdits } from "../../../kernel/cib/edits.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { implicitResource } from "../../../model/cib/implicit-resources.ts";
+import { unmanages } from "../../../model/cib/resource-settings.ts";
 import { baseId, resourceIds } from "../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { maintenanceEdits } from "../../../model/edits/cluster.ts";
 import { metaTarget } from "../../../model/edits/meta.ts";
 import { deleteOption, readOption } from "../../../model/edits/options.ts";
 import { findResource, resourcePlaces } from "../../../model/edits/plan.ts";
-import { isTrue, sameText } from "../../../model/values/text.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { ActionExplanation, InstanceExplanation, NodeExplanation, Schedule } from "../result.ts";
 import { isBlocked } from "./action-explanation.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
@@ -143,7 +144,9 @@ function maintenanceEndEdits(cib: Element): CibEdit[] {
   const resources = [...resourcePlaces(cib).values()].map(metaTarget);
   return [
     ...ended.flatMap((result) => ("refused" in result ? [] : result.edits)),
-    ...resources.flatMap((home) => (isTrue(readOption(home, "maintenance")) ? deleteOption(home, "maintenance") : [])),
+    ...resources.flatMap((home) =>
+      unmanages("maintenance", readOption(home, "maintenance")) ? deleteOption(home, "maintenance") : [],
+    ),
   ];
 }
 

@@ -2,8 +2,9 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { hasMode } from "../../../model/cib/node-attributes.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
-import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
+import { compareNames, sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { utilizationOf } from "../define/primitive.ts";
 import type { NodeDraft } from "./drafts.ts";
@@ -75,7 +76,7 @@ function readNode(definitions: Definitions, identity: Identity, state: Element |
   const isCoordinator = kind === "member" && sameText(definitions.cib.attributes["dc-uuid"], id);
   const attributes = attributesOf(definitions, identity, state, isCoordinator);
   const isRemote = kind !== "member";
-  const isSet = (attribute: string): boolean => state !== undefined && isTrue(attributes.get(attribute));
+  const isSet = (mode: "standby" | "maintenance"): boolean => state !== undefined && hasMode(attributes, mode);
 
   return {
     index: 0,

@@ -1,7 +1,7 @@
 // Questions about the observed state that several stages ask.
 
 import { flatMap, groupBy, memoize, NONE, sortInPlace } from "../../../kernel/objects.ts";
-import { isTrue } from "../../../model/values/text.ts";
+import { hasMode } from "../../../model/cib/node-attributes.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Blindness, Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
 
@@ -138,7 +138,7 @@ export function stillResponds(distrusted: ReadonlyMap<Node, Distrust>, node: Nod
 
 /** Whether the node has the attribute standby, even if that has no effect on it. */
 export function hasStandbyAttribute({ state, attributes }: Node): boolean {
-  return state !== undefined && isTrue(attributes.get("standby"));
+  return state !== undefined && hasMode(attributes, "standby");
 }
 
 /** Where fencing is enabled but impossible, no resource could be recovered safely, so none is touched. */

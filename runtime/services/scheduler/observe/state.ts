@@ -2,9 +2,10 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { GuestHold } from "../../../model/cib/guest-holds.ts";
+import type { Pool } from "../../../model/cib/pools.ts";
 import type { Recovery } from "../../../model/history/replay.ts";
 import type { Progress } from "../../../model/history/stop-rules.ts";
-import type { Definition, Definitions, Pool, Primitive, Role, Values } from "../define/definitions.ts";
+import type { Definition, Definitions, Primitive, Role, Values } from "../define/definitions.ts";
 import type { PlanRemark } from "../result.ts";
 
 export interface Node {

@@ -4,8 +4,8 @@
 // contribution to a score. See "Terms" in ../README.md.
 
 import { flatMap } from "../../../kernel/objects.ts";
+import type { Pool } from "../../../model/cib/pools.ts";
 import { addScores, INFINITY } from "../../../model/values/score.ts";
-import type { Pool } from "../define/definitions.ts";
 import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { type Board, bondsAt, nodeOf, sheetFor, turnOf } from "./board.ts";

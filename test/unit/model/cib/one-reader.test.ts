@@ -4,19 +4,28 @@
 // The controller of a running cluster is in test/unit/services/date-rules.test.ts.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/formats/xml.ts";
-import { type Element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
+import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
+import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
+import { readPrimitive } from "../../../../runtime/model/cib/resources.ts";
 import { maintenanceEdits, propertyEdits } from "../../../../runtime/model/edits/cluster.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
+import { isUnmanaged, manageEdits } from "../../../../runtime/model/edits/resource.ts";
+import { exclusiveStates, startMeta } from "../../../../runtime/model/records/preflight/targets.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { INFINITY } from "../../../../runtime/model/values/score.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { parametersOf } from "../../../../runtime/services/scheduler/define/parameters.ts";
 import { readCluster } from "../../../../runtime/services/scheduler/read.ts";
 import { quorumUnder } from "../../../../runtime/services/validation.ts";
+import { callTool } from "../../pacemaker-tools/call-tool.ts";
 import { after } from "../edits/applied.ts";
 
 const VOTES = {
@@ -111,4 +120,80 @@ test("a command names the set with a rule that may override what it sets", () =>
   const notesOf = (result: EditResult) => ("refused" in result ? [] : result.notes);
   assert.match(notesOf(maintenanceEdits(cib, false)).join(), /"window"/);
   assert.deepEqual(notesOf(propertyEdits(cib, "batch-limit", "3")), []);
+});
+
+const DUMMY = 'class="ocf" provider="systole" type="dummy"';
+
+/** A set of meta attributes from "name=value" pairs. */
+function metaOf(id: string, ...pairs: readonly string[]): string {
+  const nvpairs = pairs
+    .map((pair) => pair.split("="))
+    .map(([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`);
+  return `<meta_attributes id="${id}-meta">${nvpairs.join("")}</meta_attributes>`;
+}
+
+const web = (...pairs: readonly string[]) => `<primitive id="web" ${DUMMY}>${metaOf("web", ...pairs)}</primitive>`;
+const scheduled = (cib: Element) => readCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
+const settingsOfWeb = (cib: Element) => scheduled(cib).instances[0]?.primitive.settings ?? assert.fail("no instance");
+
+for (const [value, isManaged] of [
+  ["true", true],
+  ["No", false],
+  ["maybe", true],
+  ["default", true],
+] as const) {
+  test(`with is-managed=${value}, a resource is ${isManaged ? "managed" : "unmanaged"} for all`, async (t) => {
+    const cib = cibOf("", web(`is-managed=${value}`));
+    const directory = mkdtempSync(join(tmpdir(), "systole-settings-"));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const env = { CIB_file: join(directory, "cib.xml") };
+    writeFileSync(env.CIB_file, formatXml(cib));
+    const mon = await callTool("crm_mon", ["--output-as=xml", "--inactive"], { env });
+    const why = await callTool("crm_resource", ["--why", "--resource", "web"], { env });
+    assert.deepEqual([mon.code, why.code], [0, 0], mon.err + why.err);
+
+    const found = {
+      scheduler: settingsOfWeb(cib).managed,
+      status: clusterStatus(cib, undefined).resources[0]?.managed,
+      crm_mon: /<resource id="web"[^>]* managed="true"/.test(mon.out),
+      crm_resource: !why.out.includes("unmanaged"),
+      edits: !isUnmanaged(parseXml(web(`is-managed=${value}`))),
+    };
+    assert.deepEqual(found, Object.fromEntries(Object.keys(found).map((reader) => [reader, isManaged])));
+  });
+}
+
+test("a member's invalid value does not exempt it when its group is unmanaged", () => {
+  const cib = cibOf("", `<group id="shop">${web("is-managed=maybe")}</group>`);
+  assert.equal(settingsOfWeb(after(cib, manageEdits(cib, "shop", false))).managed, false);
+});
+
+test("a migration-threshold of 0 or less is none, also in the status", () => {
+  const failed = parseXml(`<status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member">
+    <transient_attributes id="1"><instance_attributes id="t"><nvpair id="f" name="fail-count-web#monitor_10000" value="1"/>
+    </instance_attributes></transient_attributes></node_state></status>`);
+  const thresholds = ["3", "0", "-1"].map((value) => {
+    const cib = cibOf("", web(`migration-threshold=${value}`));
+    const status = clusterStatus(withChildren(cib, [...cib.children.slice(0, 1), failed]), undefined);
+    return [settingsOfWeb(cib).migrationThreshold, ...status.failures.map(({ threshold }) => threshold)];
+  });
+  assert.deepEqual(thresholds, [
+    [3, 3],
+    [INFINITY, undefined],
+    [INFINITY, undefined],
+  ]);
+});
+
+test("clone-node-max above 1 makes a clone unique, also for a preflight", () => {
+  const cib = cibOf("", `<clone id="all">${metaOf("all", "clone-node-max=2")}${web()}</clone>`);
+  const primitive = readPrimitive(configurationAt(cib, at(END_OF_2020)), "web") ?? assert.fail();
+  assert.equal(scheduled(cib).instances[0]?.service.pool?.unique, true);
+  assert.equal(startMeta(cib, primitive, "n1")["globally_unique"], "true");
+  assert.deepEqual(exclusiveStates(primitive), ["running", "promoted"]);
+});
+
+test("a negative promoted-max keeps all instances unpromoted, also in the status", () => {
+  const cib = cibOf("", `<clone id="all">${metaOf("all", "promotable=true", "promoted-max=-1")}${web()}</clone>`);
+  assert.equal(scheduled(cib).instances[0]?.service.pool?.promotedMax, 0);
+  assert.equal(clusterStatus(cib, undefined).resources[0]?.members[0]?.keptUnpromoted, true);
 });

@@ -1,7 +1,7 @@
 // Reasons that lie in a cluster property or a meta attribute.
 
+import { isUnmanagedBy } from "../../../../model/cib/resource-settings.ts";
 import { commandLine } from "../../../../model/command-line.ts";
-import { isTrue } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import { copiesOf, hasFailed, isHalted, isUnreadable } from "../../observe/queries.ts";
 import type { Instance } from "../../observe/state.ts";
@@ -113,6 +113,6 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
 
 function optionReasons(cluster: Cluster, instance: Instance): Reason[] {
   const { meta } = instance.primitive;
-  if (isTrue(meta.get("maintenance"))) return [metaReason(cluster, instance, "maintenance")];
-  return isTrue(meta.get("is-managed") ?? "true") ? [] : [metaReason(cluster, instance, "is-managed")];
+  if (isUnmanagedBy(meta, "maintenance")) return [metaReason(cluster, instance, "maintenance")];
+  return isUnmanagedBy(meta, "is-managed") ? [metaReason(cluster, instance, "is-managed")] : [];
 }

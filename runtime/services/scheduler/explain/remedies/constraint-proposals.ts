@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
+import { unmanages } from "../../../../model/cib/resource-settings.ts";
 import { configSection } from "../../../../model/cib/sections.ts";
 import { TICKETS } from "../../../../model/cib/status-section.ts";
 import { commandLine } from "../../../../model/command-line.ts";
@@ -82,8 +83,7 @@ export function deleteRelations(subject: RemedySubject): Proposal[] {
 }
 
 function hasUnmanagedPart({ attributes: { name, value }, children }: Element): boolean {
-  if (name === "is-managed") return !isTrue(value);
-  return name === "maintenance" ? isTrue(value) : children.some(hasUnmanagedPart);
+  return unmanages(name, value) || children.some(hasUnmanagedPart);
 }
 
 function removal(constraint: Element): Proposal {

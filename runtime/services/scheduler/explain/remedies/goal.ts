@@ -1,9 +1,11 @@
 // Goals of the remedy search, and the test whether a plan reaches one.
 
-import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import type { Element } from "../../../../kernel/cib/element.ts";
+import { configurationAt } from "../../../../model/cib/configuration.ts";
+import { lastWritten } from "../../../../model/cib/moment.ts";
 import { baseId, primitiveIds } from "../../../../model/cib/resources.ts";
+import { promotablesIn } from "../../../../model/clone-requirements.ts";
 import { findResource } from "../../../../model/edits/plan.ts";
-import { isTrue } from "../../../../model/values/text.ts";
 import { byPrimitive, type PrimitivePlan } from "../../by-primitive.ts";
 import type { Schedule } from "../../result.ts";
 
@@ -22,17 +24,12 @@ export function isReached(cib: Element, resource: string, node: string, goal: Go
   return primitives.length > 0 && primitives.every((id) => primitiveReached(plans.get(id), node, goal));
 }
 
+/** Whether the resource is, or is inside, a promotable clone or bundle. */
 export function isPromotable(cib: Element, instance: string): boolean {
   const place = findResource(cib, baseId(instance));
-  const layers = "refused" in place ? [] : [place.element, ...place.parents];
-  return layers.some(
-    (part) =>
-      part.name === "master" ||
-      childrenNamed(part, "meta_attributes").some((set) =>
-        set.children.some(({ attributes }) => attributes["name"] === "promotable" && isTrue(attributes["value"])),
-      ) ||
-      part.children.some((child) => Number(child.attributes["promoted-max"] ?? child.attributes["masters"] ?? 0) > 0),
-  );
+  if ("refused" in place) return false;
+  const promotables = promotablesIn(configurationAt(cib, lastWritten(cib)));
+  return primitiveIds(place.element).some((id) => promotables.has(id));
 }
 
 function primitiveReached(plan: PrimitivePlan | undefined, node: string, goal: Goal): boolean {

@@ -3,6 +3,7 @@
 import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { groupBy } from "../../../../kernel/objects.ts";
 import { idOf } from "../../../../model/cib/elements.ts";
+import { roleLimitIn } from "../../../../model/cib/resource-settings.ts";
 import { nodeAttributeEdits, propertyEdits } from "../../../../model/edits/cluster.ts";
 import { defaultsTarget, metaTarget } from "../../../../model/edits/meta.ts";
 import { deleteOption, type OptionTarget, readOption, setOption } from "../../../../model/edits/options.ts";
@@ -37,8 +38,8 @@ export function stop({ cib, id }: RemedySubject): Proposal[] {
 }
 
 function start(cib: Element, layer: Layer): Proposal[] {
-  const role = readOption(layer, "target-role")?.toLowerCase();
-  if (role !== undefined && role !== "stopped") return [];
+  const role = readOption(layer, "target-role");
+  if (role !== undefined && roleLimitIn(role) !== "Stopped") return [];
   const started = startEdits(cib, layer.id);
   const edits = "refused" in started ? deleteOption(layer, "target-role") : started;
   return propose(edits, `let ${layer.id} run (target-role)`, ["resource", "start", layer.id]);
@@ -56,7 +57,7 @@ export function release(subject: RemedySubject): Proposal[] {
 
 export function allowPromotion(subject: RemedySubject): Proposal[] {
   return layersOf(subject)
-    .filter((layer) => !/^(started|promoted)$/i.test(readOption(layer, "target-role") ?? "started"))
+    .filter((layer) => roleLimitIn(readOption(layer, "target-role")) !== undefined)
     .flatMap((layer) => deleteMeta(layer, "target-role"));
 }
 
