@@ -101,7 +101,7 @@ export function rulesOf({ code, level, isBenign }: Problem): Partial<Rules> {
 
 /**
  * The code under which a problem appears in `findings` of `upgrade check` and in `problems` of the console. Those lists
- * keep the codes of 0.3.0, some of which stand for several rows.
+ * keep their released codes, some of which stand for several rows.
  */
 export function releasedCode(found: Problem): string {
   return rulesOf(found).family ?? found.code;

@@ -66,7 +66,7 @@ export async function runClusterTool(
   const { name, quick = false } = params;
   const args = params.words.map(fromHex);
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
-  // A call without `quick` counts as that of an agent, because earlier releases offered this method only to agents.
+  // A call without `quick` counts as that of an agent.
   const isAgent = resource !== undefined || !quick;
 
   const tool = await loadTool(name);

@@ -1,7 +1,7 @@
 // Requests to the agent of a resource: its description, and calls to one of its instances.
 
 import { given } from "../kernel/objects.ts";
-import { SystoleError } from "../os/errors.ts";
+import { hasCode } from "../os/errors.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Connection } from "./connection.ts";
 import { ignoring } from "./errors.ts";
@@ -45,7 +45,7 @@ export async function callAgent(
   try {
     return await session.call("agent-request", { ...request, who: session.who }, limits);
   } catch (error) {
-    if (!(error instanceof SystoleError) || (error.code !== "node-too-old" && error.code !== "no-answer")) throw error;
-    return { outcome: "refused", code: error.code === "no-answer" ? "timeout" : error.code, reason: error.message };
+    if (!hasCode(error, "no-answer")) throw error;
+    return { outcome: "refused", code: "timeout", reason: error.message };
   }
 }

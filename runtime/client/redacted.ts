@@ -1,4 +1,4 @@
-// Redacts the free text in responses. Nodes of older releases send and store such text unredacted.
+// Redacts the free text in responses. Stored histories and events can have such text unredacted.
 
 import { isRecord } from "../kernel/objects.ts";
 

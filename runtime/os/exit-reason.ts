@@ -33,7 +33,7 @@ export function clearExitReason(socket: string): void {
 
 /** Whether the last node has exited because it was removed from its cluster, or replaced. */
 export function wasRemoved(socket: string): boolean {
-  // Both files must exist: an earlier release deletes only the reason when it starts, and leaves the mark.
+  // Both files must exist: a mark without a reason is left over from an earlier release.
   return existsSync(removalMark(socket)) && existsSync(fileBeside(socket));
 }
 

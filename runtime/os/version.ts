@@ -14,9 +14,8 @@ function readVersion(): string {
 }
 
 /**
- * The version with the commit as SemVer build metadata, such as "1.2.3+1a2b3c4". The commit is not a separate field of
- * messages, because older nodes reject unknown fields. The version is read once, so a node keeps it when another build
- * is installed.
+ * The version with the commit as SemVer build metadata, such as "1.2.3+1a2b3c4". The version is read once, so a node
+ * keeps it when another build is installed.
  */
 export function buildVersion(): string {
   cachedVersion ??= readVersion();

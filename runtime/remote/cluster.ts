@@ -134,7 +134,9 @@ export class RemoteCluster implements ClusterReader {
    * Sends the write. If it gets no answer, it repeats the write once with the same token, so that it takes effect at
    * most once.
    */
-  async #replaceOnce(params: LinkParams<"replace-record">): Promise<LinkResult<"replace-record-once">> {
+  async #replaceOnce(
+    params: Omit<LinkParams<"replace-record-once">, "token">,
+  ): Promise<LinkResult<"replace-record-once">> {
     const write = { ...params, token: randomUUID() };
     try {
       return await this.#owner.request("replace-record-once", write, { isUnrepeatable: true });

@@ -24,12 +24,9 @@ export function machineProblems(report: StatusReport, status: ClusterStatus, ans
   return [...absentMembers(report, status), ...mixedBuilds(report, answers), ...ofAnswers];
 }
 
-/**
- * The problem for one result of a node's health check. A node of an earlier release sends no code, and a node of a
- * later release may send an unknown one.
- */
+/** The problem for one result of a node's health check. A node of a later release may send an unknown code. */
 export function machineProblem(node: string, result: ReceivedResult): Problem {
-  const { code = result.topic === "space" ? "space-low" : "machine" } = result;
+  const { code = "machine" } = result;
   return problem(isKeyOf(MACHINES, code) ? code : "machine", node, result);
 }
 

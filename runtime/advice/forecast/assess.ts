@@ -73,11 +73,11 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
   return {
     verdict: overallVerdict(losses),
-    text: [reportSummary(losses, predicted.pinned ?? []), ...uncovered, ...alreadyDown, ...caveat].join(" "),
+    text: [reportSummary(losses, predicted.pinned), ...uncovered, ...alreadyDown, ...caveat].join(" "),
     isCurrent: true,
     losses: losses.slice(0, MAX_LOSSES),
     faults: faults.slice(0, MAX_FAULTS),
-    ...given({ evidence: predicted.evidence }),
+    evidence: predicted.evidence,
   };
 }
 

@@ -118,17 +118,6 @@ function reportedMode({ quorum, arbiter }: JoinedReport): QuorumConfig["mode"] {
   return arbiter === undefined ? "majority" : "arbiter";
 }
 
-/**
- * Whether the quorum may depend on a rule that the report lacks. An older release reports neither its rule for a tie
- * nor its quorum device, whose votes show only among the expected ones.
- */
-function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verdict: QuorumVerdict): boolean {
-  if (quorum !== undefined || verdict.arbiter !== "none") return false;
-  const unexplained = verdict.expectedVotes - nodes.reduce((sum, { votes }) => sum + votes, 0);
-  const deviceVotes = standing.view.backendVotes === undefined ? Math.max(0, unexplained) : 0;
-  return (verdict.votes + deviceVotes) * 2 >= verdict.expectedVotes;
-}
-
 /** Why Corosync, if it is the backend, may deny a quorum that the kernel counts. Both must agree. */
 function engineObjection(
   report: JoinedReport,
@@ -163,11 +152,6 @@ function describe(
     const { twoNode } = effectiveQuorum(quorumConfigOf(report, moment), report.standing.view);
     const how = arbiter === "granted" ? ", with the arbiter" : twoNode ? ", by the two-node rule" : help;
     return { code: "kept", text: `Quorum is kept: ${count}${how}.` };
-  }
-
-  if (dependsOnUnreportedRule(report, verdict)) {
-    const text = `${count} remain. ${report.node.name} runs an older release, which does not report whether that is a quorum.`;
-    return { code: "unknown", text };
   }
 
   const policy = propertiesOf(report.cib, moment).noQuorumPolicy;

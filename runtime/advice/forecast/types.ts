@@ -141,17 +141,17 @@ export interface WhatIfReport {
   readonly offlineNodes: readonly string[];
   /** Services that should run or be promoted and are not. No loss is blamed for them. */
   readonly alreadyDown: readonly string[];
-  /** Services that by design cannot fail over. They count for no verdict. Absent in the reports of earlier releases. */
-  readonly pinned?: readonly string[];
+  /** Services that by design cannot fail over. They count for no verdict. */
+  readonly pinned: readonly string[];
   /** What limits this prediction. */
   readonly notes: readonly Remark[];
-  /** What the verdict rests on besides the preflight checks. Absent in the reports of earlier releases. */
-  readonly evidence?: Evidence;
+  /** What the verdict rests on besides the preflight checks. */
+  readonly evidence: Evidence;
   /** The files that nodes lack, whether or not a single loss would move their service there. */
   readonly missingFiles?: readonly Fault[];
   /** The instances that run, but would not start again. */
   readonly restartFaults?: readonly Fault[];
-  /** All faults that endanger these failovers. Absent in the reports of earlier releases. */
+  /** All faults that endanger these failovers. The client adds them to the prediction. */
   readonly problems?: readonly Problem[];
 }
 

@@ -111,9 +111,4 @@ export const DAEMON = {
       return { title, cause: reason, message: `${title}: ${reason}`, subject: plugin };
     },
   },
-  other: {
-    severity: "warning",
-    meaning: "A node of an earlier release reports a problem without a code.",
-    describe: quoting("The node reports a problem"),
-  },
 } satisfies Section;

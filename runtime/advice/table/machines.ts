@@ -43,7 +43,7 @@ export const MACHINES = {
   "unit-untied": row("The unit of a resource starts that of another, and no constraint ties them."),
   "mounted-outside": row("`/etc/fstab` mounts the disk of a resource."),
   "address-not-kept": row("A restart of systemd-networkd would remove a virtual IP."),
-  machine: row("A node of an earlier release reports a problem of its machine."),
+  machine: row("A node of a later release reports a problem of its machine that this release does not know."),
 } satisfies Record<MachineCode | "machine", Row<Facts>>;
 
 const ofRelease = (node: string, message: string, command: string) =>

@@ -32,7 +32,7 @@ export interface Rules {
   readonly followsPlannedWork?: true;
   /** It is about a file, or about the machine that reads it, so `doctor` leaves it out. */
   readonly isOfFile?: true;
-  /** The code that the row shares with others in the lists that keep the codes of 0.3.0 (`releasedCode`). */
+  /** The code that the row shares with others in the lists that keep their released codes (`releasedCode`). */
   readonly family?: "machine" | "failover-at-risk";
   /** The member of `doctor --json` that lists it as advice. Default: `mistakes`. */
   readonly list?: "deprecations" | "unused" | "fencingRisks";

@@ -6,7 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { remoteKeyRecords, secretRecords, storedRecords } from "../../model/records/cluster-secrets.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { isUnderWay, keyStateOf } from "../../model/records/roster.ts";
-import { hasCode, refused } from "../../os/errors.ts";
+import { refused } from "../../os/errors.ts";
 import { SECRETS_PER_EXPORT } from "../../protocol/control/backup.ts";
 import { usage } from "../errors.ts";
 import type { Session } from "../session.ts";
@@ -35,9 +35,7 @@ export interface BackupResult extends BackupSummary {
   /** If false, the node had no quorum, and newer changes may exist elsewhere. */
   readonly primary: boolean;
   readonly hasKeys: boolean;
-  /**
-   * Whether the node's configuration file is included. False if the node runs an older release, or the file is invalid.
-   */
+  /** Whether the node's configuration file is included. False if the file is invalid. */
   readonly hasNodeFile: boolean;
   /** A key change was under way, so the cluster may end up with another key. */
   readonly isKeyChanging: boolean;
@@ -66,10 +64,11 @@ export async function backup(
 
   const { cib } = snapshot;
   const keys = passphrase === undefined ? undefined : await fetchKeys(session, cib);
-  const { settings } = (await session.call("backup-settings", {}, TIMEOUT).catch(ignoreOlderNode)) ?? {};
+  const { settings } = await session.call("backup-settings", {}, TIMEOUT);
   const bundles = await fetchBundles(session, cib);
 
-  const additions = given({ settings, bundles: bundles.size === 0 ? undefined : [...bundles.values()] });
+  // `bundles` is written even if it is empty: 0.4.0 takes a file of version 2 without additions for a damaged one.
+  const additions = { ...given({ settings }), bundles: [...bundles.values()] };
   const plain = { cluster, node, release, takenEpochMs: Date.now(), snapshot, ...additions };
   const encrypted = keys && passphrase ? await encryptKeys(keys, plain, passphrase) : undefined;
   await writeBackup(resolve(file), { ...plain, ...given({ encrypted }) }, overwrite);
@@ -92,11 +91,6 @@ export async function backup(
   };
 }
 
-function ignoreOlderNode(error: unknown): undefined {
-  if (hasCode(error, "node-too-old")) return undefined;
-  throw error;
-}
-
 /**
  * Fetches the code of the added plugins, in base64, by digest. Previous versions, which only a rollback needs, are
  * fetched last in case not everything fits.
@@ -109,7 +103,7 @@ async function fetchBundles(session: BackupSession, cib: Element): Promise<Reado
   const bundles = new Map<string, string>();
   let freeCharacters = MAX_BUNDLE_CHARACTERS;
   for (const sha512 of new Set(versions.map((version) => version.sha512))) {
-    const { bytes } = (await session.call("backup-plugin", { sha512 }, TIMEOUT).catch(ignoreOlderNode)) ?? {};
+    const { bytes } = await session.call("backup-plugin", { sha512 }, TIMEOUT);
 
     // Skip a bundle that the node lacks, that does not fit, or that is damaged.
     if (bytes === undefined || bytes.length > freeCharacters || digestOf(Buffer.from(bytes, "base64")) !== sha512)

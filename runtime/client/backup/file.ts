@@ -1,6 +1,6 @@
 // Reads and writes the backup file. It has two lines of JSON: a head with the format, its version and the checksum of
-// the second line; then the content. Version 1 has only the store (the CIB and its history). Passwords in parameters
-// are not encrypted, so the file's mode is 0600.
+// the second line; then the content. A file of version 1 has only the store (the CIB and its history). Passwords in
+// parameters are not encrypted, so the file's mode is 0600.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -37,11 +37,6 @@ const bodyCheck = Compile(bodySchema);
 
 export type Backup = Infer<typeof bodySchema>;
 
-/** The lowest format version that can hold the backup, so that an older node's release can still read its backups. */
-function formatVersionOf({ settings, bundles, encrypted }: Backup): number {
-  return (settings ?? bundles ?? encrypted) === undefined ? 1 : NEWEST_VERSION;
-}
-
 function checksum(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
@@ -57,7 +52,7 @@ export async function writeBackup(file: string, backup: Backup, overwrite: boole
   }
 
   const body = JSON.stringify(backup);
-  const head = JSON.stringify({ format: FORMAT, version: formatVersionOf(backup), sha256: checksum(body) });
+  const head = JSON.stringify({ format: FORMAT, version: NEWEST_VERSION, sha256: checksum(body) });
   const content = `${head}\n${body}\n`;
   if (Buffer.byteLength(content) > MAX_BACKUP_BYTES) {
     const text = `No backup was made: it would exceed ${MAX_BACKUP_BYTES} bytes, and could not be restored. Remove unused plugins or secrets.`;
@@ -93,7 +88,7 @@ export async function readBackup(file: string): Promise<Backup> {
 
   const value = tryParseJson(body);
   const isIntact = checksum(body) === head.sha256 && rest.join("") === "";
-  if (!isIntact || !bodyCheck.Check(value) || formatVersionOf(value) !== head.version) {
+  if (!isIntact || !bodyCheck.Check(value)) {
     const text = `${file} is damaged: its checksum does not match, so nothing was restored. Use another copy of it.`;
     throw new SystoleError("backup-invalid", text);
   }

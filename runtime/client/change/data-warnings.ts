@@ -63,7 +63,7 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
     .slice(0, MAX_RESOURCES);
   if (changed.length === 0 || names.length < 2) return [];
 
-  // An older node, or a user who may not run agents, must not fail the change.
+  // This is only advice, so a refusal must not fail the change: the user may not be allowed to run agents.
   const params = { calls: changed.map(({ call }) => call) };
   const { nodes } = await connection
     .call("survey", params, { timeoutMs: CHECKUP_TIMEOUT_MS })

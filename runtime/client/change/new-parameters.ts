@@ -108,7 +108,7 @@ async function findingOf(
   const parameters = Object.fromEntries([...definition.parameters].filter(([name]) => name !== without));
   const params = { node, resource: identityOf(definition), parameters, meta: startMeta(cib, resource, node) };
 
-  // An older node, or a user who may not run agents, must not fail the change.
+  // This is only advice, so a refusal must not fail the change: the user may not be allowed to run agents.
   return await connection.call("preflight", params, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
     if (error instanceof SystoleError) return undefined;
     throw error;

@@ -46,7 +46,7 @@ interface Endangered extends Promoted {
 
 const VETOES = ["veto", "vetoStop"];
 
-interface VetoOptions extends PreviewOptions {
+interface VetoOptions extends Pick<PreviewOptions, "forceSwitchover"> {
   readonly isPreview?: true;
 }
 
@@ -97,7 +97,7 @@ export async function checkVetoes(
       switchoverQuestion(switchover, options),
     ),
   ];
-  for (const question of questions) await requestConsent(session, question, options);
+  for (const question of questions) await requestConsent(session, question);
 }
 
 /** Returns the error that `checkVetoes` would throw. */
@@ -109,7 +109,7 @@ export async function previewVeto(
   goal?: Goal,
 ): Promise<SystoleError | undefined> {
   try {
-    await checkVetoes(session, before, after, { ...given({ forceSwitchover, onProgress }), isPreview: true }, goal);
+    await checkVetoes(session, before, after, { ...given({ forceSwitchover }), isPreview: true }, goal);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     if (isVeto(error)) return error;
@@ -166,7 +166,7 @@ function stopQuestion({ resource, node, stopping }: ReplicaStop): Question {
   return { resource, node, call, what: `allow a stop on ${stopping.join(", ")}`, risk: "blocking writes" };
 }
 
-async function requestConsent(session: AgentCaller, question: Question, options: VetoOptions): Promise<void> {
+async function requestConsent(session: AgentCaller, question: Question): Promise<void> {
   const { resource, node, call, what, risk } = question;
   const outcome = await callAgent(session, { resource, node, call, timeoutMs: VETO_TIMEOUT_MS });
   if (outcome.outcome === "done") return;
@@ -176,11 +176,8 @@ async function requestConsent(session: AgentCaller, question: Question, options:
     throw new SystoleError("vetoed", `${instance} refuses to ${what}: ${reason} Nothing was changed.`, {
       data: { risk },
     });
-  if (outcome.code !== "node-too-old") {
-    const text = `It could not be checked whether ${instance} can safely ${what}: ${reason} Nothing was changed; try again.`;
-    throw new SystoleError("veto-unknown", text, { data: { risk } });
-  }
-  options.onProgress?.({ kind: "warning", text: `${instance} was not asked whether it can ${what}: ${reason}` });
+  const text = `It could not be checked whether ${instance} can safely ${what}: ${reason} Nothing was changed; try again.`;
+  throw new SystoleError("veto-unknown", text, { data: { risk } });
 }
 
 function formatDemotion({ node, target }: Switchover): string {

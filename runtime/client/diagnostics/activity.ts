@@ -3,7 +3,6 @@
 import { given } from "../../kernel/objects.ts";
 import { withOperations } from "../../model/status/operations.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
-import { hasCode } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -15,7 +14,7 @@ export async function statusWithActivity(
   connection: Connection,
   readStatus: () => Promise<ClusterStatus>,
 ): Promise<ClusterStatus> {
-  const activity = await readActivity(connection);
+  const { activity } = await connection.call("activity", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   const status = await readStatus();
   if (activity === undefined) return status;
 
@@ -26,13 +25,4 @@ export async function statusWithActivity(
     ...given({ transition: transition && { ...transition, moves: [...transition.moves] } }),
     inFlight: [...inFlight, ...status.inFlight.filter(({ what }) => !known.has(what))],
   };
-}
-
-async function readActivity(connection: Connection) {
-  try {
-    return (await connection.call("activity", {}, { timeoutMs: QUERY_TIMEOUT_MS })).activity;
-  } catch (error) {
-    if (hasCode(error, "node-too-old")) return undefined;
-    throw error;
-  }
 }

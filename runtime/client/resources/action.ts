@@ -61,7 +61,7 @@ export async function runAction(session: Session, id: string, name: string, opti
     throw new SystoleError({ relayed: code }, text, { category: "unavailable" });
   }
   const text = `The action ${what} ${code === "agent-refused" ? "failed" : "was not run"}: ${reason}`;
-  throw new SystoleError({ relayed: code }, text, { category: code === "node-too-old" ? "unavailable" : "failed" });
+  throw new SystoleError({ relayed: code }, text, { category: "failed" });
 }
 
 /**

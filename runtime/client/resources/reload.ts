@@ -125,7 +125,7 @@ function requireSuccess(id: string, progress: Progress, stopped: readonly string
       ...(reloaded.length > 0 ? [`Reloaded ${listOf(reloaded)}.`] : []),
       ...(untried.length > 0 ? [`Not tried: ${listOf(untried)}.`] : []),
     ];
-    const isUnavailable = UNKNOWN_OUTCOMES.has(worst.code) || worst.code === "node-too-old";
+    const isUnavailable = UNKNOWN_OUTCOMES.has(worst.code);
     const code = worst.code === "agent-refused" ? "reload-failed" : { relayed: worst.code };
     throw new SystoleError(code, failureText(worst), { category: isUnavailable ? "unavailable" : "failed", details });
   }

@@ -81,7 +81,7 @@ export async function unitAdvice(connection: Connection, cib: Element, resource:
   const unit = unitNameOf(agent.attributes, traitsOf(agent.reference, cib), params);
   if (unit === undefined) return { timeouts: agent.timeouts, warnings: [] };
 
-  // An older node, or a user who may not run agents, must not fail the change.
+  // This is only advice, so a refusal must not fail the change: the user may not be allowed to run agents.
   const { nodes } = await connection
     .call("unit-inspect", { unit, resource: id }, { timeoutMs: CHECKUP_TIMEOUT_MS })
     .catch((error: unknown) => {

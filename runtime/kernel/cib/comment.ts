@@ -1,5 +1,5 @@
-// XML comments in the configuration. They are stored as ordinary elements, so that patchsets and older releases
-// preserve them. Decision logic strips them first.
+// XML comments in the configuration. They are stored as ordinary elements, so that patchsets preserve them. Decision
+// logic strips them first.
 
 import { type Element, withChildren } from "./element.ts";
 

@@ -23,7 +23,7 @@ function primitiveOf(cib: Element, id: string): ConfiguredResource | undefined {
 }
 
 /**
- * The valid grants of a resource. Forbidden grants are dropped here too, because an earlier release stores any value.
+ * The valid grants of a resource. Forbidden grants are dropped here too, because a stored configuration may have any value.
  */
 export function grantsOf(cib: Element, id: string): string[] {
   return splitGrants(primitiveOf(cib, id)?.meta.get(REMOTE_GRANTS) ?? "").filter(isGrantable);

@@ -69,8 +69,8 @@ export const LAST_HEARD = "systole-heard";
 export const ADDRESS = "systole-address";
 
 /**
- * Whether a remote node is marked as lost. The mark is ignored once the node is connected or fenced, because a
- * coordinator of 0.2.0 leaves it in place.
+ * Whether a remote node is marked as lost. The mark is ignored once the node is connected or fenced, because a status
+ * that 0.2.0 wrote can still have it.
  */
 export function isLost(state: Element | undefined): boolean {
   const { [LOST]: lost, in_ccm: connected, node_fenced: fenced } = state?.attributes ?? {};

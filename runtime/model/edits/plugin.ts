@@ -71,7 +71,7 @@ export function withPluginRecords(
   const record = (property: string, value: string | undefined) =>
     value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
   const traits = record(traitsProperty(entry), nextTraitsValue(cib, entry, plugin));
-  // If the entry is unchanged, the traits may still be missing: an older release installs a plugin without them.
+  // If the entry is unchanged, the traits may still be missing: a stored lock can be from before traits.
   if (change.edits.length === 0)
     return traits.length === 0 ? change : plan(traits, `The traits of the ${kind} ${name} are recorded now.`);
 

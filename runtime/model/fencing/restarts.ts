@@ -11,7 +11,7 @@ import { verdictOf } from "../history/verdict.ts";
 
 /**
  * The attribute of <node_state> in which a node reports its restart: INCARNATION.SINCE, then ".programs" or
- * ".loop.EPOCH_SECONDS". Nodes of 0.3.0 do not write it.
+ * ".loop.EPOCH_SECONDS".
  */
 export const RESTART = "systole-restart";
 
@@ -38,7 +38,7 @@ export interface RestartReport {
 }
 
 /**
- * Why probes cannot replace the fence. `no-records`: the node runs 0.3.0, or has lost the memory of its boot. `probe`:
+ * Why probes cannot replace the fence. `no-records`: the node has lost the memory of its boot. `probe`:
  * an agent could not tell whether a recorded service runs.
  */
 export type RestartFault = "no-records" | "programs" | "crash-loop" | "probe";

@@ -108,7 +108,6 @@ export function nextTraitsValue(cib: Element, plugin: LockedPlugin, declaration:
   const { current, previous } = plugin;
   const versions = Object.entries({
     ...(previous && { [previous.sha512]: recordedTraits(crmConfig(cib), plugin, previous) }),
-    // A node of 0.2.0 describes no traits.
     [current.sha512]: knownTraitsOf(declaration) ?? recordedTraits(crmConfig(cib), plugin),
   });
 

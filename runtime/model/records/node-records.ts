@@ -42,7 +42,7 @@ function pairsNamed(node: Element | undefined, name: string): { readonly set: El
 /** The value of a record. Rules and scores do not apply: the cluster writes none. */
 export function nodeRecord(cib: Element, id: string, name: string): string | undefined {
   const parts = pairsNamed(configuredNode(cib, id), name).map(({ pair }) => pair.attributes["value"]);
-  // A coordinator of an earlier release may have replaced only the first part.
+  // In a store of an earlier release, a short part can be followed by outdated ones.
   const last = parts.findIndex((part = "") => part.length < PART_CHARACTERS);
   return parts[0] && parts.slice(0, last === -1 ? undefined : last + 1).join("");
 }

@@ -4,7 +4,7 @@
 // started it.
 //
 // Format: a property systole-parameters-NAME beside the agent's entry in the plugin lock, with a JSON object. It is not
-// part of that entry, because older nodes could then not read the entry.
+// part of that entry, whose format is fixed.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";

@@ -9,7 +9,7 @@ export const LOOP_ATTRIBUTE = "systole-transition-loop";
 
 /**
  * The resources of the present loop, if any. Only the coordinator's attribute counts: that of a former coordinator may
- * remain, because a successor of an earlier release does not remove it.
+ * still be in the status.
  */
 export function loopingResources(nodes: readonly NodeStatus[]): string | undefined {
   const resources = nodes.find(({ coordinator }) => coordinator)?.attributes[LOOP_ATTRIBUTE];

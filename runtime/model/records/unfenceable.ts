@@ -1,5 +1,5 @@
 // The transient node attribute of a node that relies on watchdog fencing, and has lost its watchdog or its shared disk.
-// The attribute is absent while the node can be fenced. Nodes up to feature level 7 never set it.
+// The attribute is absent while the node can be fenced.
 
 export const UNFENCEABLE_ATTRIBUTE = "systole-unfenceable";
 

@@ -205,8 +205,8 @@ function ownerOf({ name }: NodeFacts, evidence: Evidence): string | undefined {
 }
 
 /**
- * Whether this <node_state> records a loss, which the history of the connection need not show. A coordinator of 0.2.0
- * records it only by keeping the owner of a node that is not connected.
+ * Whether this <node_state> records a loss, which the history of the connection need not show. A status that 0.2.0
+ * wrote records it only by keeping the owner of a node that is not connected.
  */
 export function isSilent(state: Element | undefined): boolean {
   return isLost(state) || (state?.attributes[OWNER] !== undefined && !isTrue(state.attributes["in_ccm"]));

@@ -7,10 +7,7 @@ import { knownNodeNames } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
 
-/**
- * The durations that Systole adds to Pacemaker's settings. They have Pacemaker's prefix, because earlier releases
- * withhold such parameters from devices.
- */
+/** The durations that Systole adds to Pacemaker's settings. Pacemaker's prefix withholds them from devices. */
 const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time", "pcmk_switch_time"];
 export const FENCE_SETTINGS: readonly string[] = [
   ...DURATIONS,

@@ -9,7 +9,7 @@
 //   2  feature level     16  receiver id
 //
 // When the machine of a node is replaced, the new machine gets a higher generation number, by which peers refuse the
-// old one. The number is masked into the second half of the session, which still looks random to earlier releases.
+// old one. The number is masked into the second half of the session.
 //
 // A session is the random number that one incarnation sends in all its headers. It goes into the key's derivation.
 

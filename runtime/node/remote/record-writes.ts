@@ -17,7 +17,7 @@ const writes = new Map<string, Promise<Result>>();
 export function writeOnce(
   node: string,
   { resource, token, isRepeated }: LinkParams<"replace-record-once">,
-  replace: () => Promise<LinkResult<"replace-record">>,
+  replace: () => Promise<Pick<Result, "isReplaced">>,
 ): Promise<Result> {
   const key = `${node} ${token}`;
   const known = writes.get(key);

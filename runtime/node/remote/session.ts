@@ -152,7 +152,7 @@ export class RemoteSession {
     if (!this.#entitlements.covers(resource)) this.#refuse("a shared record", resource);
   }
 
-  async #replaceRecord({ resource, expected, value }: LinkParams<"replace-record">) {
+  async #replaceRecord({ resource, expected, value }: LinkParams<"replace-record-once">) {
     this.#requireRecord(resource);
     checkRecordValue(value);
     return { isReplaced: await this.#deps.replaceRecord(resource, expected, value, this.#node) };
@@ -171,7 +171,6 @@ export class RemoteSession {
         this.#requireRecord(resource);
         return given({ value: cluster.record?.(resource) });
       },
-      "replace-record": (params) => this.#replaceRecord(params),
       "replace-record-once": (params) => writeOnce(this.#node, params, () => this.#replaceRecord(params)),
       secret: async ({ name, resource }) => {
         if (!this.#entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);

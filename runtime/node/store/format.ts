@@ -5,16 +5,11 @@
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
-import type { Element } from "../../kernel/cib/element.ts";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
-import { literalValue } from "../../model/cib/attribute-sets.ts";
-import { configSection } from "../../model/cib/sections.ts";
-import { ACTIVATION_PREFIX } from "../../model/records/activation.ts";
-import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { closed } from "../../model/values/schema.ts";
 import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 
-/** The latest version. A store of a later one is left untouched. */
+/** A store of version 1 has the same format. A store of a later version is left untouched. */
 export const STORE_VERSION = 2;
 const FORMAT = "systole-cib-store";
 
@@ -60,18 +55,8 @@ export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[])
   return encoder.encode(JSON.stringify(value));
 }
 
-/**
- * The version to write for this document. Versions 1 and 2 have the same format. Version 2 only keeps release 0.1.0
- * from starting with ACLs, which it would not enforce, or with remote nodes, whose services it would misplace.
- */
-export function storeVersionOf(document: Element): number {
-  const properties = configSection(document, "crm_config");
-  const hasAcls = literalValue(properties, "cluster_property_set", `${ACTIVATION_PREFIX}enable-acl`) !== undefined;
-  return hasAcls || remoteKeyRecords(document).size > 0 ? STORE_VERSION : 1;
-}
-
-export function makeHeader(generation: number, base: LogBase, document: Element): Uint8Array {
-  return encode({ format: FORMAT, version: storeVersionOf(document), generation, base });
+export function makeHeader(generation: number, base: LogBase): Uint8Array {
+  return encode({ format: FORMAT, version: STORE_VERSION, generation, base });
 }
 
 function parse(bytes: Uint8Array): unknown {

@@ -20,7 +20,7 @@ import { isRestored } from "../../kernel/quorum/era.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
-import { encode, type LogBase, makeHeader, storeVersionOf } from "./format.ts";
+import { encode, type LogBase, makeHeader } from "./format.ts";
 import { FIRST_SUM, makeFrame } from "./frames.ts";
 import { MARK, makeMark } from "./mark.ts";
 import { type Recovered, recover, replayRecords } from "./recover.ts";
@@ -165,16 +165,14 @@ class DirectoryStore implements Store {
   }
 
   /**
-   * Appends the records to the log. A record that replaces the `whole` document, or a change of the format's version,
-   * starts a new generation instead.
+   * Appends the records to the log. A record that replaces the `whole` document starts a new generation instead.
    */
   async #write(records: readonly StoreRecord[]): Promise<void> {
     const whole = records.find((record) => record.record === "whole");
     if (whole !== undefined) await this.#keepDiscarded(whole.snapshot);
 
-    const version = storeVersionOf(this.#log.document);
     this.#remember(records);
-    if (whole !== undefined || storeVersionOf(this.#log.document) !== version) await this.#rotate();
+    if (whole !== undefined) await this.#rotate();
     else await this.#append(encode(records));
   }
 
@@ -228,7 +226,7 @@ class DirectoryStore implements Store {
     this.#file = file;
     this.#end = 0;
     this.#sum = FIRST_SUM;
-    await this.#append(makeHeader(this.#generation, base, this.#log.document));
+    await this.#append(makeHeader(this.#generation, base));
     await this.#files.syncDirectory(this.#directory);
   }
 
@@ -249,7 +247,7 @@ class DirectoryStore implements Store {
     this.#generation = old + 1;
     await this.#beginLog("snapshot");
     const name = `snapshot-${this.#generation}`;
-    const header = makeFrame(FIRST_SUM, makeHeader(this.#generation, "snapshot", this.#log.document));
+    const header = makeFrame(FIRST_SUM, makeHeader(this.#generation, "snapshot"));
     const body = makeFrame(header.sum, encode(snapshotOf(this.#log)));
     const file = await this.#files.open(this.#path(`${name}.tmp`), true);
     await file.write(header.bytes, 0);

@@ -34,14 +34,14 @@ export const BACKUP_METHODS = {
   },
   /**
    * Returns this node's configuration file without the values that may be credentials. `settings` is absent if that
-   * file or the key file is invalid now. Since feature level 7.
+   * file or the key file is invalid now.
    */
   "backup-settings": {
     params: closed({}),
     result: closed({ settings: Type.Optional(backupSettingsSchema) }),
     access: { role: "change", acl: "writes-all", reveals: "the node's configuration file" },
   },
-  /** Returns the code of an added plugin in base64, if any member has it. Since feature level 7. */
+  /** Returns the code of an added plugin in base64, if any member has it. */
   "backup-plugin": {
     params: closed({ sha512 }),
     result: closed({ bytes: Type.Optional(Type.String()) }),
@@ -49,7 +49,7 @@ export const BACKUP_METHODS = {
   },
   /**
    * Returns the cluster key, this node's whole configuration file, and those of these secrets and remote nodes' keys
-   * that a member has. Only for root and the node's own user. It leaves an event. Since feature level 7.
+   * that a member has. Only for root and the node's own user. It leaves an event.
    */
   "backup-keys": {
     params: closed({ who: text, revisions: Type.Array(revisionSchema, { maxItems: SECRETS_PER_EXPORT }) }),

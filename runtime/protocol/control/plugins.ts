@@ -81,7 +81,7 @@ export const PLUGIN_METHODS = {
     access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
   },
   /**
-   * Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`.
+   * Describes a bundle that was offered, or that the plugin lock names. Fails with `plugin-invalid`.
    */
   "plugin-version": { params: closed({ sha512 }), result: plugins, access: { role: "change", acl: "writes-all" } },
   /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
@@ -101,7 +101,7 @@ export const PLUGIN_METHODS = {
       sha512,
       signatures: Type.Array(signature, { maxItems: 16 }),
       shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-      /** `active` (feature level 6) only asks whether each member has switched to the bundle. */
+      /** `active` only asks whether each member has switched to the bundle. */
       purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
     }),
     /** `good` covers all nodes; `text` and `comparisons` are this node's. */

@@ -21,7 +21,6 @@ export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
 
-/** A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service. */
 const preflightParams = { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) };
 const lack = {
   cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "local"])),
@@ -68,14 +67,9 @@ const METHODS = {
   attribute: { params: { node: Type.String({ maxLength: CIB_LIMITS.idCharacters }), name: id }, result: optionalValue },
   /** Reads the value that the instances of a resource share in the CIB. */
   record: { params: { resource }, result: optionalValue },
-  /** Replaces a resource's shared record if it has the expected value. Only daemons of earlier releases call this. */
-  "replace-record": {
-    params: { resource, expected: Type.Optional(value), value },
-    result: { isReplaced: Type.Boolean() },
-  },
   /**
-   * Like `replace-record`, but may be repeated with the same token. It reports an error as `problem`, so a failed
-   * request means that it has not run.
+   * Replaces a resource's shared record if it has the expected value. It may be repeated with the same token. It
+   * reports an error as `problem`, so a failed request means that it has not run.
    */
   "replace-record-once": {
     params: { resource, expected: Type.Optional(value), value, token: id, isRepeated: onlyTrue },

@@ -197,17 +197,14 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
 
   #request({ remote, request }: Extract<ConnectionsInput, { type: "agent-request" }>): void {
     const session = this.#sessions.get(remote);
-    const refuse = (code: "not-here" | "node-too-old", reason: string): void =>
-      this.#emit({ type: "request-answer", requestId: request.id, outcome: { outcome: "refused", code, reason } });
+    if (session?.hasConnected === true && session.loss === undefined) {
+      this.#run(remote, () => session.forward({ type: "agent-request", request }));
+      return;
+    }
 
-    if (session?.hasConnected !== true || session.loss !== undefined)
-      refuse(
-        "not-here",
-        `${this.#config.name} has no connection to ${remote}. Check "systole status", then try again.`,
-      );
-    else if (request.verb === "reload" && !session.takesRequestedReloads)
-      refuse("node-too-old", `${remote} runs an older release of Systole, which cannot reload. Upgrade it first.`);
-    else this.#run(remote, () => session.forward({ type: "agent-request", request }));
+    const reason = `${this.#config.name} has no connection to ${remote}. Check "systole status", then try again.`;
+    const outcome = { outcome: "refused", code: "not-here", reason } as const;
+    this.#emit({ type: "request-answer", requestId: request.id, outcome });
   }
 
   // --- the agent ---

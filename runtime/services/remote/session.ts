@@ -112,11 +112,6 @@ export class RemoteSession {
     return this.#daemon !== undefined;
   }
 
-  /** A daemon up to 0.3.0 would take a requested reload for a change of parameters, and might report it as done. */
-  get takesRequestedReloads(): boolean {
-    return !/^0\.[0-3]\./.test(this.#daemon?.version ?? "");
-  }
-
   /** Why the node counts as lost, if it does. */
   get loss(): string | undefined {
     return this.#loss;

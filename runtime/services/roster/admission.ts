@@ -42,8 +42,8 @@ export function admissionEdits(cib: Element, nodes: readonly ConfiguredNode[]): 
 /**
  * True if the node has not been a member since it was added, or since its machine was replaced.
  *
- * The mark `unstarted` alone does not prove that: a coordinator of an earlier release leaves the mark in place, but
- * gives a vote to each node that it meets. That test does not work for a replaced node, which keeps its vote.
+ * The mark `unstarted` alone does not prove that: in a store of an earlier release, a node that has been a member can
+ * have the mark together with a vote. That test does not work for a replaced node, which keeps its vote.
  */
 export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
   return isVacant(roster, id) || (roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true);

@@ -1,4 +1,4 @@
-// Tests the preflight checks and reloads of a remote node whose owner or daemon runs an earlier release.
+// Tests the preflight checks of a remote node whose owner or daemon runs the previous release.
 //
 // The owner is the member that holds the connection to the remote node. The daemon runs on the remote node.
 
@@ -45,21 +45,6 @@ test("a daemon sends the details of a preflight", async (t) => {
 
 test("a daemon of the previous release sends them too", { skip }, async (t) => {
   assert.equal(await hasDetails(t, PROGRAM, releaseProgram(LATEST_RELEASE)), true);
-});
-
-test("a daemon that was left at 0.3.0 is not asked for a reload", { skip: releaseMissing("ed5e587") }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 1 });
-  const remotes = await RemoteNodes.create(cluster);
-  const [n1, r1 = assert.fail()] = [cluster.node("n1"), ...remotes.nodes];
-  const constraints = '<rsc_location id="at" rsc="check" node="n1" score="-INFINITY"/>';
-  await cluster.startAll();
-  await cluster.give(n1, configuration(cluster, { resources: remotes.connections() + CHECK, constraints }));
-  await remotes.start(r1, {}, releaseProgram("ed5e587"));
-  await remotes.join(r1, n1);
-  await cluster.runs(n1, "check");
-
-  const { out } = await cluster.attempt(n1, "systole resource reload check --json");
-  assert.equal(JSON.parse(out).error.code, "node-too-old");
 });
 
 test("an owner of the previous release accepts them", { skip }, async (t) => {

@@ -201,7 +201,6 @@ const ANSWERS = [
   ["timeout", 69, 0],
   ["agent-unknown", 69, 0],
   ["not-member", 69, 0],
-  ["node-too-old", 0, 1],
 ] as const;
 
 for (const [code, exitCode, changes] of ANSWERS) {

@@ -90,7 +90,7 @@ function machine(settings?: object) {
 type Handlers = { [Method in ApiMethod]?: (params: ApiParams<Method>) => Promise<ApiResult<Method>> };
 
 /** A node to back up, with the real handlers. It has to fetch the plugin from a peer, which answers with `code`. */
-function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } = {}) {
+function source({ settings = {}, edits = EDITS, code = CODE } = {}) {
   const config = machine({ ...CREDENTIALS, ...settings });
   writeKeyFile(config.keyFile, Buffer.from(KEY, "hex"));
   const snapshot = snapshotOf(grow(newLog(), 1, 1, () => edits));
@@ -104,16 +104,14 @@ function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } =
 
   const handlers: Handlers = {
     backup: async () => ({ cluster: "shop", primary: true, snapshot }),
-    ...(!isOlder && {
-      "backup-settings": async () => exportSettings(deps),
-      "backup-plugin": ({ sha512 }) => exportPlugin(deps, sha512),
-      "backup-keys": (params) => exportKeys(deps, params, OWNER),
-    }),
+    "backup-settings": async () => exportSettings(deps),
+    "backup-plugin": ({ sha512 }) => exportPlugin(deps, sha512),
+    "backup-keys": (params) => exportKeys(deps, params, OWNER),
   };
   const session: BackupSession = {
     who: "test",
     hello: { node: "n1", version: "1" },
-    call: (method, params) => handlers[method]?.(params) ?? Promise.reject(new SystoleError("node-too-old", method)),
+    call: (method, params) => handlers[method]?.(params) ?? assert.fail(method),
   };
   return { session, deps, events, file: join(config.directory, "backup") };
 }
@@ -189,12 +187,20 @@ test("a restore names all that is missing", async () => {
   );
 });
 
-test("an older node gives format 1, which restores with a node's file", async () => {
-  const { session, file } = source({ isOlder: true });
-  await assert.rejects(backup(session, file, { passphrase }), { code: "node-too-old" });
-  const { hasNodeFile, omittedPlugins } = await backup(session, file);
-  assert.deepEqual([hasNodeFile, omittedPlugins], [false, ["lamp"]]);
-  assert.match(readFileSync(file, "utf8"), /^\{"format":"systole-backup","version":1,/);
+test("a backup without settings or plugins has the list of bundles, without which 0.4.0 refuses version 2", async () => {
+  const { session, deps, file } = source({ edits: [put(R1)] });
+  writeFileSync(deps.config.file, "invalid");
+  assert.equal((await backup(session, file)).hasNodeFile, false);
+  assert.match(readFileSync(file, "utf8"), /^\{"format":"systole-backup","version":2,/);
+  assert.deepEqual((await readBackup(file)).bundles, []);
+});
+
+test("a backup of format 1 restores with a node's file", async () => {
+  const { session, file } = source();
+  await backup(session, file);
+  const { settings: _settings, bundles: _bundles, ...store } = await readBackup(file);
+  await writeBackup(file, store, true);
+  writeFileSync(file, readFileSync(file, "utf8").replace('"version":2', '"version":1'));
 
   const second = machine({ node: "n2" });
   await assert.rejects(restore(file, machine().file, { node: "n1" }), { code: "config-unreadable" });

@@ -89,7 +89,7 @@ export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
 /** Called after the server has stopped. Does not wait for a commit, because a stop must work without quorum. */
 export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`replication-${resourceId(ctx)}`);
-  // An agent of 0.3.0 may have left this attribute, and other agents of that release would take it for a position.
+  // An instance that has run since 0.3.0 still has this attribute.
   await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
 }
 

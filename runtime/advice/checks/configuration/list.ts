@@ -46,7 +46,7 @@ export async function configurationDiagnostics(
   if (depth === "definitions" || isPartialView(cib)) return findings;
 
   // The scheduler is large, so it is loaded only here. It finds some of the same problems in operations. Its diagnostic
-  // then wins, because that is the code that earlier releases report.
+  // then wins, because scripts may match on its code.
   const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated, planEpochMs);
   const paths = new Set(scheduled.map(({ path }) => path));
   return [...findings.filter(({ code, path }) => code !== "operation" || !paths.has(path)), ...scheduled];

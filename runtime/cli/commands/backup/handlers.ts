@@ -40,8 +40,7 @@ function backupNotes(result: BackupResult): string[] {
       ? "The keys and secrets are encrypted. Keep the passphrase outside the cluster."
       : "The backup does not have the cluster key. To include keys and secrets, add --with-keys.",
     hasKeys && isKeyChanging && "The cluster key is being changed. Take another backup afterwards.",
-    !hasNodeFile &&
-      `The backup does not have the configuration file: it is invalid, or ${node} runs an older release. Keep a copy.`,
+    !hasNodeFile && `The backup does not have the configuration file of ${node}, because it is invalid. Keep a copy.`,
     omitted("these values of the configuration file", result.omittedSettings),
     omitted("the values of these secrets, so keep them elsewhere", result.omittedSecrets),
     omitted("the keys of these remote nodes", result.omittedRemoteKeys),

@@ -36,7 +36,7 @@ export function ReadinessCard({ snapshot }: { snapshot: Snapshot }) {
             {isOutdated && <Callout tone="info" title="Nodes or the configuration have changed since this check." />}
             {data.silent.length > 0 && (
               <Callout tone="warn" title={`No response from ${data.silent.join(", ")}`}>
-                They are busy, or run an older release. It is unknown what they can fence.
+                They may be busy. It is unknown what they can fence.
               </Callout>
             )}
           </div>

@@ -300,8 +300,7 @@ export class LocalData {
     }
 
     // A promotable service gets no such doubt, because the reports of its agent tell more.
-    const failure =
-      here === undefined && there?.data.length ? "It has yet to look, or runs an earlier release." : here?.failure;
+    const failure = here === undefined && there?.data.length ? "It has yet to look." : here?.failure;
     if (failure === undefined || isPromotable(resource)) return undefined;
     return { code: "data-unknown", text: `${doubt}, because ${source} has not listed it. ${failure}` };
   }

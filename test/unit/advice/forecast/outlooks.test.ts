@@ -34,11 +34,6 @@ test("two nodes keep quorum only by the two-node rule, the tie breaker or an arb
   assert.equal(codes(snapshotOf(cluster)), "kept kept");
   assert.equal(codes(snapshotOf(cluster, { quorum })), "lost lost");
   assert.equal(codes(snapshotOf(cluster, { quorum: { ...quorum, autoTieBreaker: true } })), "lost kept");
-  // The report of an earlier release has no quorum rules.
-  const { quorum: _, ...older } = snapshotOf(cluster).report;
-  assert.equal(codes({ report: older, events: [] }), "unknown unknown");
-  const { verdict, isSurvived } = lossOf({ report: older, events: [] }, "n1");
-  assert.deepEqual([verdict, isSurvived], ["unknown", true], "an unknown verdict changes no exit code");
   const path = [
     { name: "configuration" },
     { name: "crm_config" },

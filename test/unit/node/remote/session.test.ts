@@ -125,8 +125,11 @@ test("a node gets only the secrets and records of the resources that may run on 
 
   assert.deepEqual(await session.handlers.record?.({ resource: "web" }), { value: "record of web" });
   assert.throws(() => session.handlers.record?.({ resource: "db" }));
-  assert.deepEqual(await session.handlers["replace-record"]?.({ resource: "web", value: "new" }), { isReplaced: true });
-  await assert.rejects(async () => session.handlers["replace-record"]?.({ resource: "db", value: "mine" }));
+  const replace = async (resource: string) =>
+    await session.handlers["replace-record-once"]?.({ resource, value: "new", token: `of-${resource}` });
+  assert.deepEqual(await replace("web"), { isReplaced: true });
+  const refused = await replace("db");
+  assert.deepEqual([refused?.isReplaced, typeof refused?.problem], [false, "string"]);
   assert.deepEqual(await session.handlers.attribute?.({ node: "n1", name: "replication-password" }), {});
 });
 

@@ -3,7 +3,7 @@
 // The mark (MARK) is a file that records how much of the log was synced. It tells damage from a torn last write.
 
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -13,10 +13,9 @@ import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, emptyCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit, LogPosition, StoreRecord } from "../../../../runtime/kernel/messages.ts";
-import { activationEdit } from "../../../../runtime/model/records/activation.ts";
-import { remoteKeyName, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { realFiles, type StoreFiles } from "../../../../runtime/node/store/files.ts";
 import { STORE_VERSION } from "../../../../runtime/node/store/format.ts";
+import { FIRST_SUM, makeFrame } from "../../../../runtime/node/store/frames.ts";
 import { MARK } from "../../../../runtime/node/store/mark.ts";
 import { openStore, type Store } from "../../../../runtime/node/store/store.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
@@ -266,7 +265,6 @@ test("a store of a later release is left alone", async () => {
   const store = await openStore(directory);
   await write(store, recordSequence(), 3);
   await store.close();
-  const { makeFrame, FIRST_SUM } = await import("../../../../runtime/node/store/frames.ts");
   const header = { format: "systole-cib-store", version: STORE_VERSION + 1, generation: 2, base: "snapshot" };
   writeFileSync(join(directory, "snapshot-2"), makeFrame(FIRST_SUM, Buffer.from(JSON.stringify(header))).bytes);
   await assert.rejects(
@@ -275,32 +273,21 @@ test("a store of a later release is left alone", async () => {
   );
 });
 
-test("the store has the second version exactly while its configuration excludes older releases", async () => {
+test("a store of version 1 opens, and its next generation has version 2", async () => {
   const directory = join(root, "versions");
-  let document = durableDocument(emptyCib());
+  mkdirSync(directory);
+  const header = { format: "systole-cib-store", version: 1, generation: 1, base: "empty" };
+  writeFileSync(join(directory, "log-1"), makeFrame(FIRST_SUM, Buffer.from(JSON.stringify(header))).bytes);
   const versions = () =>
     readdirSync(directory)
       .filter((name) => name !== MARK)
       .map((name) => /"version":(\d+)/.exec(readFileSync(join(directory, name), "latin1"))?.[1]);
-  const first = await openStore(directory);
-  await write(first, recordSequence(), 2);
-  await first.close();
 
-  const key = { revision: "0".repeat(32), changedEpochMs: 0 };
-  const steps = [
-    { version: "2", edit: () => secretRecordEdit(document, remoteKeyName("r1"), key) },
-    { version: "1", edit: () => secretRecordEdit(document, remoteKeyName("r1"), undefined) },
-    { version: "2", edit: () => activationEdit("enable-acl") },
-  ];
-  for (const [at, { version, edit }] of steps.entries()) {
-    const store = await openStore(directory);
-    assert.equal(store.initial.position.index, at);
-    const { entry, next } = change(document, at + 1, edit());
-    document = next;
-    await store.persist([{ record: "entry", entry }]);
-    assert.deepEqual(versions(), [version, version]);
-    await store.close();
-  }
+  const store = await openStore(directory, { rotateBytes: 1 });
+  assert.deepEqual(versions(), ["1"]);
+  await write(store, recordSequence(), 3);
+  await store.close();
+  assert.deepEqual(versions(), ["2", "2"]);
 });
 
 test("a disk failure is reported with path and remedy, and no further write is accepted", async () => {
