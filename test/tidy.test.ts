@@ -2,6 +2,7 @@
 // is parsed once.
 
 import "./tidy/display-texts.ts";
+import "./tidy/feature-gates.ts";
 import "./tidy/form.ts";
 import "./tidy/layers.ts";
 import "./tidy/observers.ts";

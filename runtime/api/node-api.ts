@@ -283,6 +283,7 @@ async function findProblems(
   const manifests = await withPluginErrors(
     Promise.all(candidates.map((sha512) => deps.plugins.trust.versions.manifestOf(sha512))),
   );
+  // The releases below `FEATURES.acceptingParameters`. Offline and remote nodes count too, and have no level.
   const hasOlderNodes = mayRunRelease(deps.host.cib, /^0\.[0-4]\./);
   return [
     ...foreignManagerProblems(configuration),

@@ -79,6 +79,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     alertProblems: machine.alertProblems,
     ...(disabledObservers.length === 0 ? {} : { disabledObservers }),
     fencingProblems: host.fencingProblems,
+    distrustedDevices: machine.distrustedDevices,
     ...given({ arbiter: machine.arbiter && withoutProgress(machine.arbiter), precedenceProblem, advice }),
     ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
     longestLagMs: Math.max(0, host.longestLagMs),

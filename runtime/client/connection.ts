@@ -9,7 +9,6 @@ import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from
 import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
-import { failsSchemaByText } from "../protocol/older-texts.ts";
 import { thisUser } from "./caller.ts";
 import { isLine, isResult, knownPartOf } from "./responses/check.ts";
 import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
@@ -221,7 +220,7 @@ class SocketConnection implements Connection {
       this.#pending.set(id, {
         reject: (error) => {
           done();
-          if (this.#mayBeTooOld(error, method)) this.#withUpgradeHint(error, method, params).then(reject, reject);
+          if (this.#mayBeTooOld(error)) this.#withUpgradeHint(error, method, params).then(reject, reject);
           else reject(error);
         },
         resolve: (result) => {
@@ -240,15 +239,15 @@ class SocketConnection implements Connection {
 
       if (options.signal?.aborted) return onAbort();
       options.signal?.addEventListener("abort", onAbort);
-      const level = this.hello.featureLevel === undefined ? {} : { featureLevel: FEATURE_LEVEL };
 
       // With other requests pending, more may follow in this tick, so the lines are written together.
-      writeLine(this.#socket, { id, method, params, ...level }, this.#pending.size > 1);
+      writeLine(this.#socket, { id, method, params, featureLevel: FEATURE_LEVEL }, this.#pending.size > 1);
     });
   }
 
-  #mayBeTooOld({ code, message }: SystoleError, method: ApiMethod): boolean {
-    const isRejected = code === "request-unknown" || (code === "request-invalid" && failsSchemaByText(message, method));
+  /** No method's handler fails with `request-invalid`: only the node's schema does. */
+  #mayBeTooOld({ code }: SystoleError): boolean {
+    const isRejected = code === "request-unknown" || code === "request-invalid";
     return isRejected && (this.hello.featureLevel ?? 0) < FEATURE_LEVEL;
   }
 

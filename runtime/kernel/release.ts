@@ -18,9 +18,6 @@ export const PREVIOUS_RELEASE = "0.4.0";
  * feature: delete the row then, together with that code.
  */
 export const FEATURES = {
-  /** Clients state their level, and ignore unknown members. */
-  tolerantClients: 5,
-
   /** A node understands the notice that it is a copy of another machine. */
   copyNotices: 9,
   /** A coordinator maintains and obeys the records that bind a service to its data. */
@@ -35,4 +32,16 @@ export const FEATURES = {
   unaskedCodes: 9,
   /** A survey has no `isInferred`. */
   unmarkedFiles: 9,
+  /** A remote daemon reports that a monitor cannot tell, whether or not the call has `TAKES_UNKNOWN`. */
+  unaskedUnknown: 9,
+  /** A client sends `force` with a change, whether or not the hello has `checksChanges`. */
+  unaskedForce: 9,
+  /** The bundled plugins have the parameters that accept an unsafe setting. */
+  acceptingParameters: 9,
+  /** `degradedBy` in the report of a monitor. */
+  degradationCauses: 9,
+  /** `distrustedDevices` in a status report and in an observation. */
+  distrustedDevices: 9,
+  /** `failingSinks` in a status report. */
+  failingSinks: 9,
 } as const;

@@ -74,7 +74,7 @@ export const REQUESTED_RELOAD = "systole_requested_reload";
 /** Marks a monitor that only answers a question. It changes no start record, score, attribute, state or report. */
 export const UNRECORDED_MONITOR = "systole_unrecorded";
 
-/** Marks a call whose sender accepts the answer "state unknown" from a monitor. A member of 0.3.0 does not. */
+/** Without this mark, a daemon below `FEATURES.unaskedUnknown` withholds a monitor's answer "state unknown". */
 export const TAKES_UNKNOWN = "systole_takes_unknown";
 
 /** A probe found the service running with other parameters or another agent than configured. */

@@ -7,6 +7,7 @@ import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
+import type { DistrustedDevice } from "./fencer/trust.ts";
 import type { FenceRecord } from "./fencer/types.ts";
 import type { NodeEffect, NodeInput } from "./messages.ts";
 import type { NodeKey } from "./operation.ts";
@@ -53,6 +54,7 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   plannedWork(epochMs: number): ClusterStatus["plannedWork"];
   /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
   readonly fencingProblems: readonly string[];
+  readonly distrustedDevices: readonly DistrustedDevice[];
   /** Oldest first. */
   readonly fencingHistory: readonly FenceRecord[];
   readonly arbiter: ArbiterStatus | undefined;

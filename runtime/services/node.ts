@@ -23,6 +23,7 @@ import type { TransitionStatus } from "./controller/transition/moves.ts";
 import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
+import { type DistrustedDevice, formatDistrust } from "./fencer/trust.ts";
 import type { FenceRecord } from "./fencer/types.ts";
 import type { AgentRequest, ClusterEvent, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
@@ -187,8 +188,12 @@ class ClusterNode implements NodeMachine {
   get fencingProblems(): readonly string[] {
     const { cib } = this;
     const cutOff = this.#config.nodes.flatMap(({ id, name }) => formatRebootNeeded(cib, id, name) ?? []);
-    const { fencer, watchdogs } = this.#router;
-    return [...fencer.trust.problems, ...cutOff.map((text) => `${text}.`), ...watchdogs.problems];
+    const distrust = this.distrustedDevices.map(formatDistrust);
+    return [...distrust, ...cutOff.map((text) => `${text}.`), ...this.#router.watchdogs.problems];
+  }
+
+  get distrustedDevices(): readonly DistrustedDevice[] {
+    return this.#router.fencer.trust.distrusted;
   }
 
   pendingAttribute(name: string, remoteNode?: string): string | null | undefined {

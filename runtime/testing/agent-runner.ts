@@ -6,7 +6,7 @@ import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/history/failed-reload.ts";
 import { unknownReport } from "../model/history/unknown-state.ts";
-import { reportAttribute, reportText } from "../model/records/resource-report.ts";
+import { reportAttribute, reportText, withStatedCause } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, ResourceIdentity } from "../services/calls.ts";
 import { placementOf } from "../services/executor/placement-meta.ts";
 import { notificationOf } from "../services/notifications.ts";
@@ -158,7 +158,7 @@ export class AgentRunner implements AgentHost {
   #report(resource: string, verb: "monitor" | "stop", result: CallResult): void {
     const read = verb === "monitor" && "answer" in result ? parseMonitorResult(result.answer) : undefined;
     const unknown = read?.state === "unknown" ? unknownReport(read.reason) : undefined;
-    const own = read !== undefined && "report" in read ? read.report : unknown;
+    const own = read !== undefined && "report" in read ? read.report && withStatedCause(read.report) : unknown;
     const runs = read?.state === "running" || read?.state === "promoted";
     const failure = runs ? this.#install(resource).failedReload : undefined;
     const text = reportText(failure === undefined ? (own ?? {}) : withFailedReload(own, failure));

@@ -13,7 +13,6 @@ import { type Connection, connectApi } from "../../runtime/client/connection.ts"
 import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
-import { changeParams } from "../../runtime/protocol/control/change-check.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 import { type Scope, withScope } from "../scope.ts";
 import { reportPaired } from "./against.ts";
@@ -51,7 +50,7 @@ function configurationText(resources: number): string {
 /** Makes one change and waits for the response. */
 async function changeOnce(client: Connection, edit: CibEdit): Promise<void> {
   const change = { id: randomUUID(), edits: [edit], who: "bench", why: "bench" };
-  const outcome = await client.call("cib-change", changeParams(client.hello, change, true));
+  const outcome = await client.call("cib-change", { change, force: true });
   if (outcome.outcome !== "done") throw new Error(`a change was not done: ${JSON.stringify(outcome)}`);
 }
 

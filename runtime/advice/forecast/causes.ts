@@ -192,6 +192,7 @@ function idealReport({ standing, arbiter, ...report }: JoinedReport, present: re
     ...report,
     standing: { ...standing, view },
     fencingProblems: [],
+    distrustedDevices: [],
     ...(arbiter && { arbiter: { ...arbiter, votes: true, reachable: true } }),
   };
 }

@@ -6,13 +6,14 @@ import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
-import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import { distrustByText } from "../../protocol/older-texts.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
 import { sharedPlugs, usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { formatLostKey, mustReadOn } from "../../services/fencer/storage-fencing.ts";
+import { formatDistrust } from "../../services/fencer/trust.ts";
 import { fenceRisks } from "./fence-risks.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Remark } from "./types.ts";
@@ -131,6 +132,16 @@ function isCutOff({ report, board }: FenceInput, device: string, node: string | 
   return status?.readings.some(({ power }) => power === "off") === true;
 }
 
+/** Why a node's fencer distrusts the device, if it does: the device has reported a running node as off. */
+function distrustOf(
+  { distrustedDevices, fencingProblems = [] }: Pick<StatusReport, "distrustedDevices" | "fencingProblems">,
+  id: string,
+): string | undefined {
+  if (distrustedDevices === undefined) return distrustByText(fencingProblems, id);
+  const found = distrustedDevices.find(({ device }) => device === id);
+  return found && formatDistrust(found);
+}
+
 /**
  * Judges one device by the power readings of its caller, the node that would use it for the fence. That is the first of
  * `callers` that may call it. With `isRetry`, a caller whose reading has not failed is preferred.
@@ -148,9 +159,7 @@ function checkDevice(
   const { report, board, observations = [] } = input;
   const { id } = device;
 
-  const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
-  // The fencer distrusts a device that has reported a running node as off.
-  const distrust = distrustByText(problems, id);
+  const [distrust] = [report, ...observations].flatMap((source) => distrustOf(source, id) ?? []);
   if (distrust !== undefined) return { failure: distrust };
 
   // A watchdog without a shared disk has no reading to judge.

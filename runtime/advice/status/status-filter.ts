@@ -146,7 +146,7 @@ class StatusFilter {
    * the event `degraded` would show it too.
    */
   #activity({ id, activities }: ResourceStatus, activity: Activity): Activity {
-    const { degraded, unavailable, warning, detail, figures, ...state } = activity;
+    const { degraded, degradedBy, unavailable, warning, detail, figures, ...state } = activity;
     const visible = activities.find(({ node, instance }) => node === state.node && instance === state.instance);
 
     const reason = degraded && (degraded === visible?.degraded || this.tells(id, degraded) ? degraded : HIDDEN_REASON);
@@ -156,6 +156,7 @@ class StatusFilter {
       ...state,
       ...given({
         degraded: reason,
+        degradedBy: reason === degraded ? degradedBy : undefined,
         unavailable: unavailable && (isKnown(unavailable) ? unavailable : HIDDEN_REASON),
         warning: warning && (visible?.warning ?? HIDDEN_REASON),
         detail: detail && visible?.detail,

@@ -158,9 +158,11 @@ function peerProblems(report: StatusReport, peer: Peer): Problem[] {
   ];
 }
 
-/** The problems of the sandbox and of refused plugins. A plugin that an alert problem already mentions is left out. */
-function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): Problem[] {
-  const refused = plugins.used.filter((use) => use.state === "refused" && !isQuotedByText(alertProblems, use.problem));
+/** The problems of the sandbox and of refused plugins. The plugin of a failing alert is reported with that alert. */
+function pluginProblems({ node, plugins, alertProblems = [], failingSinks }: StatusReport): Problem[] {
+  const refused = plugins.used
+    .filter(({ state }) => state === "refused")
+    .filter((use) => !(failingSinks?.includes(use.plugin) ?? isQuotedByText(alertProblems, use.problem)));
   const names = refused.map(({ plugin }) => plugin);
   if (plugins.confinement === "refused") return [problem("sandbox-required", node.name, plugins.held, names)];
 

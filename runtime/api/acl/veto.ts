@@ -7,9 +7,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { addedPromotion } from "../../model/edits/move.ts";
 import { restartedResource } from "../../model/edits/restart.ts";
-import { readReport, reportAttribute } from "../../model/records/resource-report.ts";
+import { isDegradedBy, readReport, reportAttribute } from "../../model/records/resource-report.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { unstartableByText } from "../../protocol/older-texts.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import type { Limited } from "./limited.ts";
 
@@ -47,8 +46,8 @@ export function requireStartable({ privileges: { cib } }: Limited, edits: readon
     const nodeId = edit.path.find(({ name }) => name === "node_state")?.id;
     if (resource === undefined || nodeId === undefined) continue;
 
-    const { degraded = "" } = readReport(transientAttribute(cib, nodeId, reportAttribute(resource)));
-    if (unstartableByText(degraded) !== undefined)
+    const report = readReport(transientAttribute(cib, nodeId, reportAttribute(resource)));
+    if (isDegradedBy(report, "unstartable"))
       throw new SystoleError(
         "not-allowed",
         `Not restarted: ${resource} could not start again. See "systole status", or ask an administrator.`,

@@ -9,7 +9,6 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { changeParams } from "../../protocol/control/change-check.ts";
 import type { DemoCluster, DemoNode } from "./cluster.ts";
 import { demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";
@@ -33,9 +32,13 @@ export async function placeWeb(client: Connection, node: string | undefined): Pr
 /** Makes a change without the agent check, and waits until it is acknowledged. */
 export async function change(client: Connection, edits: readonly CibEdit[], why: string): Promise<void> {
   const request = { id: randomUUID(), edits: [...edits], who: WHO, why };
-  const outcome = await client.call("cib-change", changeParams(client.hello, request, true), {
-    timeoutMs: CHANGE_TIMEOUT_MS,
-  });
+  const outcome = await client.call(
+    "cib-change",
+    { change: request, force: true },
+    {
+      timeoutMs: CHANGE_TIMEOUT_MS,
+    },
+  );
   if (outcome.outcome !== "done") {
     throw refused("refused", `The cluster did not accept the change to ${why}: ${outcome.reason}`);
   }

@@ -13,7 +13,6 @@ import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.t
 import { CONFIRMATION } from "../../model/cib/confirmation.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { changeParams } from "../../protocol/control/change-check.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { recordedWho } from "../caller.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
@@ -67,7 +66,7 @@ export async function commit(
       why,
       ...(acceptLoss === true && { acceptLoss }),
     };
-    const outcome = await send(session, changeParams(session.hello, request, force));
+    const outcome = await send(session, { change: request, force });
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
 
     const next = await cibAfter(session, base);

@@ -146,14 +146,12 @@ function wantedOf(
   file: string,
 ): { readonly configuration: Element; readonly notes: readonly string[] } {
   try {
-    const completed = withSiteDefaults(document, cib);
-    const { configuration, lost, ignored } = configurationOf(completed.document, cib, agents);
+    const { configuration, lost, ignored } = configurationOf(withSiteDefaults(document, cib), cib, agents);
     const { cib: guarded, kept } = keepDrbdFences(keepSafetyState(withChildren(cib, [configuration]), cib).cib, cib);
     const notes =
       ignored.length === 0
         ? []
         : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
-    notes.push(...completed.warnings);
     if (kept.length > 0) notes.push(`Kept as they are, because DRBD maintains them: ${kept.join(", ")}.`);
     if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
     throw lostSecrets(lost, file);

@@ -7,7 +7,6 @@ import { CONFIRMATION } from "../../model/cib/confirmation.ts";
 import { PATCH_PROPERTY, type PatchRecord, patchRecordOf } from "../../model/records/patch-turn.ts";
 import { clusterRecordEdit, recordNamed } from "../../model/records/safety-state.ts";
 import { refused } from "../../os/errors.ts";
-import { changeParams } from "../../protocol/control/change-check.ts";
 import { commitError } from "../change/commit.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Session } from "../session.ts";
@@ -35,7 +34,7 @@ export async function writeRecord(session: Session, cib: Element, record: PatchR
 
   const change = { id: randomUUID(), edits, base: versionOf(cib), who: session.who, why };
   // `true` is `force`: it skips the node's check of agents and parameters.
-  const params = changeParams(session.hello, change, true);
+  const params = { change, force: true };
   const outcome = await session.call("cib-change", params, { timeoutMs: QUERY_TIMEOUT_MS });
   if (outcome.outcome !== "done") throw commitError(outcome);
 }

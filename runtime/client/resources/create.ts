@@ -55,10 +55,9 @@ function createAsAdvised(cib: Element, resource: NewResource, advice: UnitAdvice
   const { id, agent, params } = resource;
   const primitive = element("primitive", { id, ...agent }, pairSet("instance_attributes", id, params, String));
   const site = siteDefaultsFor(primitive, cib);
-  const warnings = [...site.warnings, ...advice.warnings];
 
-  const { timeouts } = advice;
-  const planned = createEdits(cib, { ...resource, timeouts, params: [...params, ...Object.entries(site.parameters)] });
+  const { timeouts, warnings } = advice;
+  const planned = createEdits(cib, { ...resource, timeouts, params: [...params, ...Object.entries(site)] });
   return "refused" in planned ? planned : withCautions(planned, warnings);
 }
 

@@ -3,9 +3,10 @@
 import { restartFaults } from "../../advice/standbys/restarts.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
+import { isDegradedBy } from "../../model/records/resource-report.ts";
+import { degradationText } from "../../model/status/reports.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { hasFailedReloadByText, unstartableByText } from "../../protocol/older-texts.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import type { Check } from "../change/types.ts";
@@ -71,16 +72,15 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], i
 }
 
 function refuseUnstartable(after: Snapshot, id: string, isRestarting: InstanceFilter): void {
-  for (const { node, degraded = "" } of after.running(id).filter(isRestarting)) {
-    const reason = unstartableByText(degraded);
-    if (reason !== undefined)
-      throw refused("unstartable", `Not restarted: ${id} could not start again on ${node}: ${reason}`);
-  }
+  const instance = after.running(id).find((one) => isRestarting(one) && isDegradedBy(one, "unstartable"));
+  if (instance === undefined) return;
+  const { node, degraded: reason = "" } = instance;
+  throw refused("unstartable", `Not restarted: ${degradationText({ resource: id, node, reason })}`);
 }
 
 /** A configuration that failed to reload usually fails to start, too. */
 function refuseFailedReload(after: Snapshot, id: string, isRestarting: InstanceFilter): void {
-  const nodes = after.running(id).filter(isRestarting).filter(hasFailedReloadByText);
+  const nodes = after.running(id).filter((one) => isRestarting(one) && isDegradedBy(one, "failed-reload"));
   if (nodes.length === 0) return;
   const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });

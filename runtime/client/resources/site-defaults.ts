@@ -10,16 +10,7 @@ import { literalValue } from "../../model/cib/attribute-sets.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { agentOf, primitivesIn } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { mayRunRelease } from "../../model/node-releases.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
-
-/** The releases whose agents reject the parameter. */
-const OLDER_RELEASE = /^0\.[0-2]\./;
-
-interface Addition {
-  readonly parameters: Readonly<Record<string, string>>;
-  readonly warnings: readonly string[];
-}
 
 /**
  * The parameter to add to a primitive. `formerOf` finds the existing primitive that it replaces, whose value it keeps.
@@ -28,26 +19,20 @@ export function siteDefaultsFor(
   primitive: Element,
   cib: Element,
   formerOf?: (primitive: Element) => Element | undefined,
-): Addition {
+): Record<string, string> {
   const name = traitsOf(agentOf({ config: primitive }), cib).siteDefaultsParameter;
-  const nothing = { parameters: {}, warnings: [] };
-  if (name === undefined || literalValue(primitive, "instance_attributes", name) !== undefined) return nothing;
+  if (name === undefined || literalValue(primitive, "instance_attributes", name) !== undefined) return {};
 
   const former = formerOf?.(primitive);
-  if (former === undefined && mayRunRelease(cib, OLDER_RELEASE)) {
-    const warning = `Warning: ${idOf(primitive)} does not get ${name}=true, because a node may still run an earlier release. Set each parameter whose default differs from the service's own configuration.`;
-    return { ...nothing, warnings: [warning] };
-  }
-
   const value = former === undefined ? "true" : literalValue(former, "instance_attributes", name);
-  return value === undefined ? nothing : { ...nothing, parameters: { [name]: value } };
+  return value === undefined ? {} : { [name]: value };
 }
 
 /**
  * Adds the parameter to the new resources of a configuration file. An existing resource keeps its value, or stays
  * without the parameter.
  */
-export function withSiteDefaults(file: ClusterDocument, cib: Element) {
+export function withSiteDefaults(file: ClusterDocument, cib: Element): ClusterDocument {
   const build = (part: Part) => elementOf(part, () => ({ timeouts: {} }));
   const existing = primitivesIn(configSection(cib, "resources"));
   const wanted = new Set(primitivesIn(element("resources", {}, file.resources.map(build))).map(idOf));
@@ -60,15 +45,12 @@ export function withSiteDefaults(file: ClusterDocument, cib: Element) {
     return existing.find((other) => hasAgent(other) && !wanted.has(idOf(other)));
   };
 
-  const warnings: string[] = [];
   const complete = (part: Part): Part => {
     if (part.kind === "element") return { ...part, children: part.children.map(complete) };
     if ("members" in part) return { ...part, members: part.members.map(complete) };
     if (part.kind !== "resource") return part;
 
-    const addition = siteDefaultsFor(build(part), cib, formerOf);
-    warnings.push(...addition.warnings);
-    return { ...part, parameters: { ...part.parameters, ...addition.parameters } };
+    return { ...part, parameters: { ...part.parameters, ...siteDefaultsFor(build(part), cib, formerOf) } };
   };
-  return { document: { ...file, resources: file.resources.map(complete) }, warnings };
+  return { ...file, resources: file.resources.map(complete) };
 }

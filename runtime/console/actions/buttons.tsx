@@ -104,15 +104,14 @@ export const LeftBehindAction = forAdministrators(({ item }: { item: LeftBehind 
   return action && actionButton(text, `${text}: ${item.text}`, action, "small");
 });
 
-function remedyOf({ kind, node, resource, metaAttribute, command }: LeftBehind): Action | undefined {
+function remedyOf({ kind, node, resource, metaAttribute }: LeftBehind): Action | undefined {
   if (resource !== undefined) {
     if (metaAttribute === undefined) return { action: "clear", resource };
     return { action: "update", kind: "resource-agent", resource, parameters: {}, meta: { [metaAttribute]: "" } };
   }
   if (node !== undefined)
     return kind === "standby" ? { action: "online", node } : { action: "maintenance", enabled: false, node };
-  // Recognise the cluster's maintenance by its command. A node of 0.2.0 omits `resource` for a resource's item too.
-  return command === "systole maintenance off" ? { action: "maintenance", enabled: false } : undefined;
+  return kind === "maintenance" ? { action: "maintenance", enabled: false } : undefined;
 }
 
 function createButton(noun: string, form: Extract<Task, { form: unknown }>["form"], classes?: string) {

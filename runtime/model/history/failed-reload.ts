@@ -5,13 +5,10 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { nodeStates } from "../cib/status-section.ts";
 import { oneLine } from "../one-line.ts";
-import type { Report } from "../records/resource-report.ts";
+import { CAUSE_TEXTS, type Report, withDegradation } from "../records/resource-report.ts";
 import { historiesOf } from "./entries.ts";
 
 const MAX_REASON_CHARACTERS = 400;
-
-/** Never reword it: the reports in the CIB record the fact only as this text, which protocol/older-texts.ts reads. */
-const FAILED = "Reload failed, and the service keeps running";
 
 const RECORDED_AS = ["start", "promote"];
 
@@ -22,8 +19,8 @@ export function isReload(action: string): boolean {
 /** The report of a running instance whose last reload failed with `reason`. */
 export function withFailedReload(report: Report | undefined, reason: string): Report {
   const cause = oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "");
-  const failure = `${FAILED}: ${cause}. Correct it, then reload or restart.`;
-  return { ...report, degraded: report?.degraded === undefined ? failure : `${failure} ${report.degraded}` };
+  const failure = `${CAUSE_TEXTS["failed-reload"]}: ${cause}. Correct it, then reload or restart.`;
+  return withDegradation(report, failure, "failed-reload");
 }
 
 export interface FailedReload {

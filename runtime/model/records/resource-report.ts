@@ -10,8 +10,18 @@ export const REPORT_PREFIX = "systole-report-";
 /** The attribute with a node's vetoes against a switchover. See runtime/advice/standbys/vetoes.ts. */
 export const VETOES_ATTRIBUTE = "systole-vetoes";
 
+/**
+ * - `unstartable`: the instance would not survive a restart.
+ * - `wrong-secret`: that is because a secret has changed, and its new value does not work.
+ * - `failed-reload`: its last reload has failed.
+ */
+export const DEGRADATION_CAUSES = ["unstartable", "wrong-secret", "failed-reload"] as const;
+export type DegradationCause = (typeof DEGRADATION_CAUSES)[number];
+
 export interface Report {
   readonly degraded?: string;
+  /** The causes of `degraded` on which the cluster acts. Read it with `isDegradedBy`. */
+  readonly degradedBy?: readonly DegradationCause[];
   readonly unavailable?: string;
   readonly warning?: string;
   readonly detail?: string;
@@ -21,10 +31,31 @@ export interface Report {
   readonly assumed?: true;
 }
 
-/** Begins the `degraded` of an instance that runs, but would not survive a restart. Agents use it too. */
+/** Begins the `degraded` of an unstartable instance. Never reword it: agents state that cause with these words. */
 export const UNSTARTABLE = "It cannot be started here again:";
-/** Follows UNSTARTABLE if a secret has changed, and its new value does not work. */
-export const WRONG_SECRET = "its agent finds it only with the former value of";
+
+/** The words for each cause in `degraded`. Nodes below `FEATURES.degradationCauses` read and write only these. */
+export const CAUSE_TEXTS: Readonly<Record<DegradationCause, string>> = {
+  unstartable: UNSTARTABLE,
+  "wrong-secret": "its agent finds it only with the former value of",
+  "failed-reload": "Reload failed, and the service keeps running",
+};
+
+export function isDegradedBy(report: Pick<Report, "degraded" | "degradedBy">, cause: DegradationCause): boolean {
+  const { degraded = "", degradedBy } = report;
+  return degradedBy?.includes(cause) ?? degraded.includes(CAUSE_TEXTS[cause]);
+}
+
+/** Puts `text` before the reason that the report has already, and adds the causes. */
+export function withDegradation(report: Report | undefined, text: string, ...causes: DegradationCause[]): Report {
+  const degradedBy = [...new Set([...causes, ...(report?.degradedBy ?? [])])];
+  return { ...report, degraded: `${text} ${report?.degraded ?? ""}`.trim(), degradedBy };
+}
+
+/** Adds the cause that an agent has stated in words. */
+export function withStatedCause(report: Report): Report {
+  return report.degraded?.includes(UNSTARTABLE) ? { ...report, degradedBy: ["unstartable"] } : report;
+}
 
 /** The name of the attribute with a resource's report. The instances of a clone share one name. */
 export function reportAttribute(resource: string): string {
@@ -34,7 +65,9 @@ export function reportAttribute(resource: string): string {
 /** Null for an empty report, which removes the attribute. */
 export function reportText(report: Report): string | null {
   const { degraded, unavailable, warning, detail, figures, failover, assumed } = report;
-  const text = JSON.stringify({ degraded, unavailable, warning, detail, figures, failover, assumed });
+  // Even an empty list is written, because a reader falls back on the text without one.
+  const degradedBy = degraded === undefined ? undefined : (report.degradedBy ?? []);
+  const text = JSON.stringify({ degraded, degradedBy, unavailable, warning, detail, figures, failover, assumed });
   return text === "{}" ? null : text;
 }
 
@@ -46,12 +79,15 @@ const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 export function readReport(text: string | undefined): Omit<Report, "failover"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
-  const { degraded, unavailable, warning, detail, figures, assumed } = parsed;
+  const { degraded, degradedBy, unavailable, warning, detail, figures, assumed } = parsed;
   const numbers = Object.entries(isRecord(figures) ? figures : {})
     .filter((entry): entry is [string, number] => FIGURE_NAME.test(entry[0]) && Number.isFinite(entry[1]))
     .slice(0, MAX_FIGURES);
   return given({
     degraded: typeof degraded === "string" ? oneLine(degraded) : undefined,
+    degradedBy: Array.isArray(degradedBy)
+      ? DEGRADATION_CAUSES.filter((cause) => degradedBy.includes(cause))
+      : undefined,
     unavailable: typeof unavailable === "string" ? oneLine(unavailable) : undefined,
     warning: typeof warning === "string" ? oneLine(warning) : undefined,
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,

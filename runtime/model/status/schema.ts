@@ -3,6 +3,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { DEGRADATION_CAUSES } from "../records/resource-report.ts";
 import { ProblemSchema } from "./problem-schema.ts";
 import { ReadinessSchema } from "./readiness-schema.ts";
 
@@ -103,6 +104,11 @@ const ActivitySchema = Type.Object({
   failed: Type.Boolean(),
   degraded: Type.Optional(
     Type.String({ description: "It works, but its agent says that it needs attention, and why; may be empty." }),
+  ),
+  degradedBy: Type.Optional(
+    Type.Immutable(
+      Type.Array(Type.Enum(DEGRADATION_CAUSES), { description: "The causes of `degraded` on which the cluster acts." }),
+    ),
   ),
   unavailable: Type.Optional(
     Type.String({ description: "It runs, but its agent says that it does not serve, and why." }),

@@ -4,6 +4,7 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs, nowMs } from "../../os/clock.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
@@ -18,7 +19,7 @@ import type { PeerRpc } from "./peer-rpc.ts";
 import { type PowerView, powersMessage, powerViewOf } from "./power-status.ts";
 
 export interface Observed {
-  readonly machine: Pick<NodeMachine, "arbiter" | "cib" | "fencingProblems">;
+  readonly machine: Pick<NodeMachine, "arbiter" | "cib" | "standing" | "fencingProblems" | "distrustedDevices">;
   readonly preflightAgeMs: () => number;
   readonly powers: Pick<PowerCheck, "latest">;
   readonly monitor: Pick<PowerMonitor, "checkSoon">;
@@ -33,11 +34,14 @@ export function serveObservations(rpc: PeerRpc, { machine, powers, monitor, pref
     // Without fencing, the readings are neither renewed nor used.
     const readingsAgeMs = propertiesOf(machine.cib, momentNow()).fencingEnabled ? ageMs : 0;
     const arbiterAgeMs = nowMs() - (machine.arbiter?.checkedMs ?? Number.POSITIVE_INFINITY);
+    const members = machine.standing?.view.members;
+    const listsDistrust = members?.every(({ featureLevel }) => featureLevel >= FEATURES.distrustedDevices) === true;
     return {
       ageMs: Math.round(Math.max(readingsAgeMs, arbiterAgeMs, preflightAgeMs())),
       ...given({ reachesArbiter: machine.arbiter?.reachable }),
       ...powersMessage(self, readings),
       fencingProblems: machine.fencingProblems.map((text) => text.slice(0, MAX_RPC_TEXT)),
+      ...(listsDistrust && { distrustedDevices: machine.distrustedDevices }),
       saidEpochMs: epochMs(),
     };
   });

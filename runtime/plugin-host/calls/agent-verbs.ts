@@ -10,6 +10,7 @@ import { unknownReport } from "../../model/history/unknown-state.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import type { Report } from "../../model/records/resource-report.ts";
+import { withStatedCause } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD } from "../../services/calls.ts";
 import { notificationOf } from "../../services/notifications.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
@@ -105,7 +106,7 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   if (read.state === "stopped" || read.report === undefined) return { outcome };
 
   const { degraded, unavailable, warning, detail, figures, failover } = read.report;
-  const report = given({
+  const stated = given({
     degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
     unavailable: unavailable && redactedLine(agent, unavailable, MAX_DEGRADED_LENGTH),
     warning: warning && redactedLine(agent, warning, MAX_DEGRADED_LENGTH),
@@ -113,6 +114,7 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
     figures,
     failover: failover && redactedFailover(agent, failover),
   });
+  const report = withStatedCause(stated);
   if (read.problems.length === 0) return { outcome, report };
   const reportProblem = `A part of the report of agent ${name} is ignored: ${read.problems[0]}. This is a bug of the agent.`;
   return { outcome, report, reportProblem };

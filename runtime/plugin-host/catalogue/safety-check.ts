@@ -92,7 +92,7 @@ function checkDeclared(found: Found, manifest: Manifest, sets: readonly Written[
   const applying = unsafe.filter((setting) => sets.some((written) => isUnsafe(setting, parameters, written)));
   for (const reason of new Set(applying.map((setting) => setting.reason))) report(found, reason, check);
 
-  // The bundled plugins of 0.4.0 lack these parameters, so such a node could no longer fence or alert.
+  // A node below `FEATURES.acceptingParameters` could no longer fence or alert with such a parameter.
   const accepting = unsafe.flatMap(acceptingNames).find((name) => sets.some((written) => name in written));
   if (check.hasOlderNodes && accepting !== undefined && bundledFiles(manifest.kind).has(manifest.name)) {
     const text = `A node may still run 0.4.0, which does not know the parameter ${accepting}. Upgrade all nodes first. Until then, you can omit it and add --force.`;

@@ -5,7 +5,6 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import type { Diagnostic } from "../../model/validate/diagnostic.ts";
-import type { ApiParams, Hello } from "./schema.ts";
 
 const NO_AGENT: ReadonlySet<string> = new Set(["plugin-missing", "agent-unsupported"]);
 const LIKELY_TYPOS: ReadonlySet<string> = new Set([
@@ -61,13 +60,4 @@ export function introduced<Problem extends Diagnostic<string>>(
     if (at >= 0) gone.splice(at, 1);
     return at < 0;
   });
-}
-
-/** Parameters of `cib-change` for this node. An older node rejects `force`, and checks nothing anyway. */
-export function changeParams(
-  { checksChanges }: Pick<Hello, "checksChanges">,
-  change: ApiParams<"cib-change">["change"],
-  force: boolean,
-): ApiParams<"cib-change"> {
-  return checksChanges ? { change, force } : { change };
 }

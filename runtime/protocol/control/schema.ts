@@ -194,8 +194,8 @@ export const API = {
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
    * that adds or alters a resource, fence device or alert so that it cannot run is refused, unless `force` is true.
-   * `force` needs `checksChanges` in the hello. With `base`, it is refused as `stale` after any other change, except
-   * those that it `tolerates` (feature level 6) if they touch other elements: the changes of agents, or those of all
+   * With `base`, it is refused as `stale` after any other change, except
+   * those that it `tolerates` if they touch other elements: the changes of agents, or those of all
    * writers.
    */
   "cib-change": {
@@ -438,9 +438,8 @@ export const requestLineSchema = Type.Object({
 export const helloSchema = Type.Object({
   push: Type.Literal("hello"),
   api: count,
-  /** Absent below level 5. */
   featureLevel: Type.Optional(count),
-  /** `cib-change` checks agents and accepts `force`. */
+  /** Always true. A client below `FEATURES.unaskedForce` sends `force` only then. */
   checksChanges: Type.Optional(Type.Boolean()),
   version: Type.String(),
   cluster: Type.String(),

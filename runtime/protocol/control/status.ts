@@ -10,6 +10,7 @@ import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { fenceRecordSchema } from "../../services/wire/fencer.ts";
 import { count, incarnation, nodeId } from "../../services/wire/fields.ts";
 import { elementSchema, quorumStateSchema } from "../peer/kernel.ts";
+import { ownObservationSchema } from "../peer/readiness.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
 const milliseconds = Type.Number({ minimum: 0 });
@@ -118,8 +119,11 @@ export const statusSchema = closed({
   acceptsLoss: Type.Boolean(),
   /** Alert recipients that this node cannot reach. */
   alertProblems: Type.Optional(texts),
+  /** The paths of their alerts. Absent below `FEATURES.failingSinks`. */
+  failingSinks: Type.Optional(Type.Array(Type.String())),
   /** Fence devices that do not work from this node. */
   fencingProblems: Type.Optional(texts),
+  distrustedDevices: ownObservationSchema.properties.distrustedDevices,
   /** The reporting parts of this node that a bug has disabled, until they restart. */
   disabledObservers: Type.Optional(Type.Array(closed({ name: Type.String(), error: Type.String() }))),
   /** Absent in earlier releases. */

@@ -28,7 +28,7 @@ export type MachineCode =
 
 /** A present or imminent problem of a machine. */
 export const machineResultSchema = closed({
-  code: Type.Optional(Type.String({ maxLength: 64, description: "Absent below feature level 8." })),
+  code: Type.Optional(Type.String({ maxLength: 64 })),
   topic: TopicSchema,
   /** The problem and its consequence. */
   text: Type.String({ maxLength: 4_096 }),

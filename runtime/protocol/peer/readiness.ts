@@ -21,6 +21,8 @@ export const ownObservationSchema = closed({
   /** The age of the node's oldest power reading, preflight result or answer of the arbiter. */
   ageMs: Type.Optional(Type.Number({ minimum: 0 })),
   fencingProblems: Type.Array(Type.String({ maxLength: 4_096 }), { maxItems: 1_024 }),
+  /** The devices that have reported a running node as off. Absent while a member is below `FEATURES.distrustedDevices`. */
+  distrustedDevices: Type.Optional(Type.Array(closed({ device: cibName, target: cibName }), { maxItems: 1_024 })),
 });
 
 export const observationSchema = closed({

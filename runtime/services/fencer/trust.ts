@@ -7,6 +7,12 @@ import type { FenceDevice } from "./devices.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
 import { deviceIds, type LevelEntry } from "./types.ts";
 
+export interface DistrustedDevice {
+  readonly device: string;
+  /** The running node that it has reported as off. */
+  readonly target: string;
+}
+
 export class DeviceTrust {
   /** By device id: the configuration with which the device was wrong, and the node that it reported as off. */
   readonly #distrusted = new Map<string, { readonly setup: string; readonly target: string }>();
@@ -25,9 +31,8 @@ export class DeviceTrust {
     else this.#distrusted.delete(id);
   }
 
-  /** One message per distrusted device. */
-  get problems(): readonly string[] {
-    return [...this.#distrusted].map(([id, { target }]) => `${formatFalseOff(id, target)}.`);
+  get distrusted(): readonly DistrustedDevice[] {
+    return [...this.#distrusted].map(([device, { target }]) => ({ device, target }));
   }
 
   /** Why the level is distrusted, if it is. */
@@ -38,6 +43,10 @@ export class DeviceTrust {
     }
     return undefined;
   }
+}
+
+export function formatDistrust({ device, target }: DistrustedDevice): string {
+  return `${formatFalseOff(device, target)}.`;
 }
 
 export function formatFalseOff(devices: string, target: string): string {

@@ -2,9 +2,8 @@
 // call runs only once, even if the owner repeats it after a broken link, or the next owner replays its operation. See
 // "No operation is lost or run twice" in docs/internals/remote-nodes.md.
 
-import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, TAKES_UNKNOWN } from "../calls.ts";
+import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
-import { isUnknownAnswer } from "../executor/unknown-states.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
@@ -188,10 +187,7 @@ export class DaemonCalls {
 
     ended.pingsBefore = this.#pings;
     this.#ended.set(ended.call.resource.id, ended);
-    // An owner of 0.3.0 does not accept a monitor's answer "state unknown", so it gets a plain unknown outcome.
-    const isTooNew = isUnknownAnswer(outcome) && !(TAKES_UNKNOWN in ended.call.meta);
-    const sent = isTooNew ? ({ outcome: "unknown", reason: outcome.reason } as const) : outcome;
-    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome: sent });
+    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
   }
 
   #abort(running: Call, why: string): void {

@@ -3,7 +3,7 @@
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { UNREADABLE } from "../../model/history/stop-rules.ts";
-import { UNSTARTABLE } from "../../model/records/resource-report.ts";
+import { type DegradationCause, UNSTARTABLE, withDegradation } from "../../model/records/resource-report.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import type { Attempt } from "./invocation.ts";
@@ -39,11 +39,14 @@ export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
  * Reports a running service as degraded if `problem` would prevent its next start. Such a service can still be
  * monitored and stopped, but only with what its start record has kept.
  */
-export function asUnstartable<Result extends Attempt>(attempt: Result, problem: string | undefined): Result {
+export function asUnstartable<Result extends Attempt>(
+  attempt: Result,
+  problem: string | undefined,
+  ...causes: DegradationCause[]
+): Result {
   if (problem === undefined || readingOf(attempt.outcome) !== "active") return attempt;
 
-  const degraded = `${UNSTARTABLE} ${problem} ${attempt.report?.degraded ?? ""}`.trim();
-  return { ...attempt, report: { ...attempt.report, degraded } };
+  return { ...attempt, report: withDegradation(attempt.report, `${UNSTARTABLE} ${problem}`, "unstartable", ...causes) };
 }
 
 /** Adds a report if the exit code means "degraded", because alerts follow the reports and not the exit codes. */

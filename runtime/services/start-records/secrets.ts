@@ -6,7 +6,7 @@
 // with the other revisions. README.md has the rules, under "Secrets".
 
 import { given } from "../../kernel/objects.ts";
-import { WRONG_SECRET } from "../../model/records/resource-report.ts";
+import { CAUSE_TEXTS } from "../../model/records/resource-report.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import { type Attempt, OMITTED, type Revisions, type SecretReading, type Steps } from "./invocation.ts";
@@ -126,7 +126,8 @@ function asObstacle(attempt: Invoked, reason: string): Invoked {
 function verdictOf({ answers, last, isFinal }: Trials, { current, problem, doubt }: Candidates): Invoked {
   if (isFinal) {
     const key = Object.keys(current).find((key) => current[key] !== last.secrets[key]);
-    return asUnstartable(last, problem ?? (key && `${WRONG_SECRET} ${key}.`));
+    if (problem !== undefined || key === undefined) return asUnstartable(last, problem);
+    return asUnstartable(last, `${CAUSE_TEXTS["wrong-secret"]} ${key}.`, "wrong-secret");
   }
   if (doubt !== undefined) return asObstacle(last, doubt);
 

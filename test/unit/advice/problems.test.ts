@@ -67,7 +67,6 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
     { nodes: nodes({ n2: { state: "pending", restartedUnclean: true } }) },
     ["node-unclean"],
   ],
-  "an earlier release's message": [{ problems: ["No device can fence n2."] }, ["other"]],
   "an outage in the unfenced mode, without a majority": [
     { quorum: { ...NO_QUORUM, unfenced: true }, resources: stopped(1) },
     ["resource-stopped", "not-primary"],

@@ -23,7 +23,7 @@ import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { configSection } from "../../../runtime/model/cib/sections.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
-import { type Report, reportText, UNSTARTABLE } from "../../../runtime/model/records/resource-report.ts";
+import { type Report, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
@@ -310,7 +310,10 @@ test("the check and a wait of a limited user see that her service does not serve
 });
 
 test("a limited user cannot restart a service that could not start again", async (t) => {
-  const { node, session } = await sessionOfAnn(t, reporting({ degraded: `${UNSTARTABLE} a file is missing` }));
+  const { node, session } = await sessionOfAnn(
+    t,
+    reporting({ degraded: "a file is missing", degradedBy: ["unstartable"] }),
+  );
   const restart = async () => await (await restartResources(session, "web")).apply();
   await assert.rejects(restart(), { code: "not-allowed" });
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
-import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { FEATURE_LEVEL, MIN_MEMBER_LEVEL } from "../../../runtime/kernel/release.ts";
 import type { Push } from "../../../runtime/protocol/control/schema.ts";
 
 const EVENT = { epochMs: 1, kind: "note", code: "x", text: "t", severity: "warning" };
@@ -18,13 +18,11 @@ const LATER_EVENT = { ...EVENT, severity: "critical", later: 1 };
 /** A node of another release: `lines` gives the response to each request. */
 async function otherNode(t: TestContext, hello: object, lines: (id: number) => readonly object[]) {
   const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
-  const requests: object[] = [];
   const server = createServer((socket) => {
     const send = (line: object) => socket.write(`${JSON.stringify(line)}\n`);
     send({ push: "hello", api: 1, version: "", cluster: "c", node: "n1", pid: 1, startedEpochMs: 1, ...hello });
     createInterface({ input: socket }).on("line", (line) => {
-      requests.push(JSON.parse(line));
-      lines(requests.length).forEach(send);
+      lines(JSON.parse(line).id).forEach(send);
     });
   }).listen(join(directory, "s"));
   await once(server, "listening");
@@ -34,7 +32,7 @@ async function otherNode(t: TestContext, hello: object, lines: (id: number) => r
     server.close();
     rmSync(directory, { recursive: true });
   });
-  return { client, requests };
+  return { client };
 }
 
 test("a client ignores the members, pushes and severities of a newer node", async (t) => {
@@ -54,10 +52,13 @@ test("a client never guesses an outcome that it does not know", async (t) => {
   await assert.rejects(client.call("request", { request }), { code: "reply-invalid" });
 });
 
-test("an older node gets no member that it would reject, and its refusal names the release as the cause", async (t) => {
-  const { client, requests } = await otherNode(t, {}, (id) => [
-    { id, error: { code: "request-unknown", message: "" } },
-  ]);
-  await assert.rejects(client.call("fencing", {}), { code: "node-too-old" });
-  assert.deepEqual(requests, [{ id: 1, method: "fencing", params: {} }]);
-});
+for (const code of ["request-unknown", "request-invalid"])
+  test(`${code} for a valid request blames the release only if the node's is older`, async (t) => {
+    for (const [featureLevel, expected] of [
+      [MIN_MEMBER_LEVEL, "node-too-old"],
+      [FEATURE_LEVEL, code],
+    ] as const) {
+      const { client } = await otherNode(t, { featureLevel }, (id) => [{ id, error: { code, message: "" } }]);
+      await assert.rejects(client.call("fencing", {}), { code: expected });
+    }
+  });

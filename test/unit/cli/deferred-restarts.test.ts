@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
-import { REPORT_PREFIX, reportText, UNSTARTABLE } from "../../../runtime/model/records/resource-report.ts";
+import { REPORT_PREFIX, type Report, reportText, UNSTARTABLE } from "../../../runtime/model/records/resource-report.ts";
 import { FaultyCluster, SETTLE_MS, serve } from "./simulated-node.ts";
 
 const service = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
@@ -64,14 +64,16 @@ test("after a failed reload, a restart needs a flag", async (t) => {
 test("a service that could not start again is not restarted, unlike one that is merely degraded", async (t) => {
   const cluster = site();
   const run = await serve(t, cluster);
-  const restartWith = (degraded: string) => {
-    cluster.input(1, { type: "attribute", name: `${REPORT_PREFIX}web`, value: reportText({ degraded }) });
+  const restartWith = (report: Report) => {
+    cluster.input(1, { type: "attribute", name: `${REPORT_PREFIX}web`, value: JSON.stringify(report) });
     cluster.run(SETTLE_MS);
     return run("resource restart site --no-wait --json");
   };
 
-  assert.equal(JSON.parse((await restartWith(`${UNSTARTABLE} no secret`)).out).error?.code, "unstartable");
-  assert.equal((await restartWith("It is slow.")).code, 0);
+  const ofPreviousRelease = { degraded: `${UNSTARTABLE} no secret` };
+  for (const report of [{ degraded: "no secret", degradedBy: ["unstartable"] } as const, ofPreviousRelease])
+    assert.equal(JSON.parse((await restartWith(report)).out).error?.code, "unstartable");
+  assert.equal((await restartWith({ degraded: "It is slow.", degradedBy: [] })).code, 0);
 });
 
 test("a parameter that is set back to its running value defers nothing", async (t) => {

@@ -95,7 +95,7 @@ for (const [what, resource, cibText] of [
 }
 
 test("a report round-trips; of any other value, only the well-formed parts are read", () => {
-  const report = { ...LAGGING, degraded: REASON };
+  const report = { ...LAGGING, degraded: REASON, degradedBy: ["failed-reload"] } as const;
   assert.deepEqual(readReport(reportText(report) ?? undefined), report);
   for (const text of ["", "{", "null", "7", '["a"]', '{"degraded":1,"detail":{},"figures":[1],"role":"Promoted"}'])
     assert.deepEqual(readReport(text), {}, text);

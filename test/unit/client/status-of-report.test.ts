@@ -7,10 +7,7 @@ import { renderStatus } from "../../../runtime/cli/render/status.ts";
 import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { withRedactedTexts } from "../../../runtime/client/redacted.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
-import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
-import { distrustByText, hasFailedReloadByText } from "../../../runtime/protocol/older-texts.ts";
-import { formatFalseOff } from "../../../runtime/services/fencer/trust.ts";
 
 function report(plugins: StatusReport["plugins"], alertProblems: readonly string[] = []): StatusReport {
   return {
@@ -86,6 +83,18 @@ test("a missing alert sink is reported once, by its recipient", () => {
   const recipient = `Recipient mail is told of nothing: ${problem}`;
   const { problems } = shown({ confinement: "sandboxed", held: "Deno", used: [...used] }, [recipient]);
   assert.deepEqual(problems, [recipient, "ocf:systole:mine cannot be used on n1: It throws when it is loaded."]);
+});
+
+test("a node that lists its failing sinks is judged by that list, not by its texts", () => {
+  const used = [{ plugin: "systole:nosuch", state: "refused", problem: "It is missing." } as const];
+  const isShown = (alertProblem: string, failingSinks: string[]) =>
+    statusOfReport({
+      ...report({ confinement: "sandboxed", held: "Deno", used }, [alertProblem]),
+      failingSinks,
+    }).reportedProblems?.some(({ code }) => code === "plugin-refused");
+
+  assert.equal(isShown("Reworded.", ["systole:nosuch"]), false);
+  assert.equal(isShown("It is missing.", ["systole:other"]), true);
 });
 
 test("advice is shown, and is no problem", () => {
@@ -177,10 +186,4 @@ test("redaction covers the facts of a problem and its wording, but not its code"
     assert.doesNotMatch(JSON.stringify(status), /hunter2/);
     assert.match(JSON.stringify(status), /link-lost/);
   }
-});
-
-test("the facts that this release still sends as text are recognised", () => {
-  const distrust = `${formatFalseOff("pdu", "n2")}.`;
-  assert.deepEqual([distrustByText([distrust], "pdu"), distrustByText([distrust], "pd")], [distrust, undefined]);
-  assert.equal(hasFailedReloadByText(withFailedReload(undefined, "syntax error")), true);
 });

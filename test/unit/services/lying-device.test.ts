@@ -68,6 +68,8 @@ test("a device that has lied is not used again until a cleanup", () => {
   fence(cluster, "f1");
   cluster.run(2_000);
   assert.match(JSON.stringify(cluster.answers.get("f1")), /bar reported n2 as off/);
+  const distrusted = cluster.nodes.flatMap(({ machine }) => machine.distrustedDevices);
+  assert.deepEqual(distrusted, [{ device: "bar", target: "n2" }]);
   cluster.devices.set("bar", "works");
   // A node sends such a cleanup itself when a secret arrives. Only an operator's cleanup restores the trust.
   const id = `${SECRET_REQUEST}1`;

@@ -14,7 +14,12 @@ import { entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { PROGRESS } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { configuredServices, delistingEdits, neverRun, signatureOf } from "../../../model/records/never-run.ts";
-import { REPORT_PREFIX, UNSTARTABLE, WRONG_SECRET } from "../../../model/records/resource-report.ts";
+import {
+  type DegradationCause,
+  isDegradedBy,
+  REPORT_PREFIX,
+  readReport,
+} from "../../../model/records/resource-report.ts";
 import {
   CLUSTER_SECRET,
   clusterRecordEdit,
@@ -148,7 +153,7 @@ export class NewResources {
    * configuration, so only that node notices.
    */
   #listWrongSecrets({ writer }: ControllerContext): void {
-    for (const id of nodeStates(writer.working).flatMap((state) => reporting(WRONG_SECRET, state))) {
+    for (const id of nodeStates(writer.working).flatMap((state) => reporting("wrong-secret", state))) {
       this.#trials.delete(id);
       if (configuredServices(writer.working).has(id) && !neverRun(writer.working).has(id))
         writer.write([clusterRecordEdit(writer.working, NEVER_RUN.name + id, id)]);
@@ -181,16 +186,16 @@ export class NewResources {
   }
 }
 
-/** The resources whose monitor on this node has reported a text that contains `mark`. */
-function reporting(mark: string, state: Element): string[] {
+/** The resources whose monitor on this node reports them as degraded by this cause. */
+function reporting(cause: DegradationCause, state: Element): string[] {
   const pairs = transientSets(state).flatMap(({ children }) => children);
   return pairs.flatMap(({ attributes: { name, value } }) =>
-    name?.startsWith(REPORT_PREFIX) && value?.includes(mark) ? name.slice(REPORT_PREFIX.length) : [],
+    name?.startsWith(REPORT_PREFIX) && isDegradedBy(readReport(value), cause) ? name.slice(REPORT_PREFIX.length) : [],
   );
 }
 
 const copiesOn = memoize((state: Element): Copy[] => {
-  const unstartable = new Set(reporting(UNSTARTABLE, state));
+  const unstartable = new Set(reporting("unstartable", state));
 
   return historiesOf(state)
     .filter(isActive)

@@ -199,3 +199,16 @@ test("what only another member knows counts: a device that it distrusts, and its
   );
   assert.equal(seen([], -2_000), "survives survives survives clock-skew@n3");
 });
+
+test("a member that lists the devices that it distrusts is judged by that list, not by its texts", OPTIONS, () => {
+  const snapshot = observedSnapshot(settledCluster(WEB));
+  const seen = (device: string, fencingProblems: readonly string[]) => {
+    const distrustedDevices = [{ device, target: "n2" }];
+    return outcome({
+      ...snapshot,
+      observations: [{ node: "n3", fencingProblems, distrustedDevices, clockAheadMs: 0 }],
+    });
+  };
+  assert.equal(seen("power", ["Reworded."]), "fails fails fails fence-device@n1 fence-device@n2 fence-device@n3");
+  assert.equal(seen("other", [`${formatFalseOff("power", "n2")}.`]), "survives survives survives");
+});

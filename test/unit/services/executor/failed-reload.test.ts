@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
-import { hasFailedReloadByText } from "../../../../runtime/protocol/older-texts.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";
@@ -93,9 +92,4 @@ test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
   assert.equal(exitStatusAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
   assert.deepEqual(recorded(script, exitStatusAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
   assert.equal(exitStatusAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
-});
-
-test("a failed reload is recognised in the report that an earlier release has stored", () => {
-  const degraded = "Reload failed, and the service keeps running: typo. Correct it, then reload or restart.";
-  assert.equal(hasFailedReloadByText({ degraded }), true);
 });

@@ -130,7 +130,7 @@ test("not off: the node does not exit; the next device is used, and the first is
   harness.give({ type: "watched", node: 3, incarnation: 1, heard: true });
   assert.equal(harness.log.at(-1), "n1 other setPower off n3");
   assert.deepEqual(harness.all("fence-outcome"), []);
-  assert.deepEqual(harness.fencer.trust.problems, []);
+  assert.deepEqual(harness.fencer.trust.distrusted, []);
 });
 
 test("not off: the coordinator itself is cut off; it exits, and the next one fences it", () => {

@@ -216,14 +216,3 @@ test("a monitor that a daemon has timed out is repeated only if the link was bro
     assert.equal(rig.results[0]?.status, breakMs === 0 ? "timeout" : "done");
   }
 });
-
-test("an owner of 0.3.0 gets no answer that it cannot decode from a monitor that cannot tell", () => {
-  const rig = new Rig();
-  rig.agent = () => [1, { outcome: "unknown", reason: "The API is down.", isAnswer: true }];
-  rig.order("web", "monitor", 2_000);
-  rig.run(5_000);
-  assert.deepEqual(
-    rig.results.map(({ status }) => status),
-    ["timeout"],
-  );
-});
