@@ -14,7 +14,6 @@ test("only the edge, and programs whose output is a protocol, use the streams di
     // A service of the demo. Its output goes to a file.
     "runtime/cli/demo/web-server.ts",
     "runtime/os/terminal.ts",
-    "runtime/plugin-host/kit/mirror/main.ts",
     "runtime/standalone/fence-agent/main.ts",
     "runtime/standalone/ocf-agent/main.ts",
   ]);

@@ -226,10 +226,7 @@ else {
     await build({
       ...WITHOUT_IO,
       minify: true,
-      entryPoints: {
-        guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts"),
-        "kit-mirror": join(ROOT, "runtime/plugin-host/kit/mirror/main.ts"),
-      },
+      entryPoints: { guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts") },
     });
 
     await writeStandaloneRuntimes();

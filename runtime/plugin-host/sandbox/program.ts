@@ -49,12 +49,12 @@ export const NOBODY = 65_534;
 const INHERITED = "/proc/self/fd/3";
 
 const NO_GRANTS = ["read", "write", "net", "env", "run", "ffi", "sys", "import"].map((grant) => `--deny-${grant}`);
-export const DENO_OPTIONS = [
+const DENO_OPTIONS = [
   ...["run", "--quiet", "--no-prompt", "--no-config", "--no-lock", "--no-npm", "--no-remote", "--cached-only"],
   ...["--no-code-cache", ...NO_GRANTS],
 ];
 /** Disables Deno's update check and cache. */
-export const DENO_ENVIRONMENT = {
+const DENO_ENVIRONMENT = {
   DENO_NO_UPDATE_CHECK: "1",
   DENO_DIR: "/nonexistent",
   NO_COLOR: "1",

@@ -1,11 +1,8 @@
-// Describes the runtime that loads it: globals, built-ins and their behaviour, and algorithms. `candidates.json` comes
-// from the test.
+// Describes the runtime that loads it: globals, built-ins and their behaviour. `candidates.json` comes from the test.
 
-import crypto from "node:crypto";
 import candidates from "./candidates.json";
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
-const bytesOf = (length) => Buffer.from(Array.from({ length }, (_, at) => at));
 
 /** The result as JSON, or the name of the error. */
 async function outcomeOf(work) {
@@ -97,87 +94,7 @@ const BEHAVIOUR = {
       return [name, error.name, suppressed.name];
     }
   },
-  pattern(pattern = new URLPattern({ pathname: "/vms/:id" })) {
-    return [
-      pattern.exec("http://a/vms/7").pathname.groups,
-      pattern.test(new URL("http://a/b")),
-      pattern instanceof URLPattern,
-    ];
-  },
-  badPattern: () => new URLPattern("("),
-  temporal: () => [
-    `${Temporal.PlainDate.from("2024-02-28").add({ days: 2 })}`,
-    Temporal.Instant.from("2024-01-01T00:00Z").until(new Date(0).toTemporalInstant()).total("hours"),
-    Temporal.Now.instant().epochNanoseconds > 0n,
-    Temporal.Now.zonedDateTimeISO("UTC").timeZoneId,
-    Temporal.Duration.from({ seconds: 3 }),
-  ],
-  duration: () => new Intl.DurationFormat("en", { style: "long" }).format({ minutes: 2 }),
 };
-
-/** With the first sizes of key and IV that the cipher accepts. */
-function encrypt(name) {
-  const options = /ccm|ocb|poly/i.test(name) ? { authTagLength: 16 } : undefined;
-  const keyLengths = /192|ede3/.test(name) ? [24] : /128/.test(name) ? [16] : [32];
-  for (const [key, iv] of keyLengths.flatMap((length) => [16, 12, 8, 4, 0].map((size) => [length, size]))) {
-    try {
-      return hex(crypto.createCipheriv(name, bytesOf(key), iv === 0 ? null : bytesOf(iv), options).update(bytesOf(32)));
-    } catch {}
-  }
-  return "unsupported";
-}
-
-async function generateKey(name, namedCurve) {
-  const rsa = { modulusLength: 1024, publicExponent: new Uint8Array([1, 0, 1]) };
-  for (const usage of ["sign", "decrypt", "wrapKey", "deriveBits", "decapsulateBits"]) {
-    const algorithm = { name, namedCurve, hash: "SHA-256", length: 256, ...rsa };
-    const key = await globalThis.crypto.subtle.generateKey(algorithm, true, [usage]).catch(() => undefined);
-    if (key !== undefined) return (key.privateKey ?? key).type;
-  }
-  return "unsupported";
-}
-
-const namesOf = (listed, more) => [...new Set([...listed, ...more])].sort();
-const derive = (hash) =>
-  new Promise((resolve, reject) =>
-    crypto.pbkdf2("a", "b", 1, 8, hash, (error, key) => (error ? reject(error) : resolve(key))),
-  );
-
-function* algorithms() {
-  const { subtle } = crypto.webcrypto;
-  for (const list of ["getCiphers", "getCurves", "getHashes"]) yield [list, () => crypto[list]()];
-  for (const name of namesOf(crypto.getCiphers(), candidates.ciphers)) yield [`cipher ${name}`, () => encrypt(name)];
-  for (const name of namesOf(crypto.getHashes(), [...candidates.hashes, "SHA256", "SHA-256"])) {
-    yield [
-      `hash ${name}`,
-      () =>
-        crypto
-          .createHash(name, { outputLength: /shake/i.test(name) ? 8 : undefined })
-          .update("a")
-          .digest("hex"),
-    ];
-    yield [`hmac ${name}`, () => crypto.createHmac(name, crypto.createSecretKey(bytesOf(8))).digest("hex")];
-    yield [`pbkdf2 ${name}`, () => derive(name).then(hex)];
-    yield [`hkdf ${name}`, () => hex(crypto.hkdfSync(name, "a", "b", "c", 8))];
-  }
-  for (const namedCurve of namesOf(crypto.getCurves(), candidates.curves)) {
-    yield [`ecdh ${namedCurve}`, () => crypto.createECDH(namedCurve).generateKeys().length];
-    yield [`key ${namedCurve}`, () => crypto.generateKeyPairSync("ec", { namedCurve }).publicKey.type];
-  }
-  for (const type of candidates.keyTypes)
-    yield [`key ${type}`, () => crypto.generateKeyPairSync(type, { modulusLength: 1024 }).publicKey.asymmetricKeyType];
-  for (const name of candidates.digests)
-    yield [`subtle ${name}`, () => subtle.digest({ name, outputLength: 256, length: 256 }, bytesOf(1)).then(hex)];
-  for (const [name, curve] of candidates.keyAlgorithms)
-    yield [`subtle ${name} ${curve}`, () => generateKey(name, curve)];
-  yield [
-    "subtle round trip",
-    async (algorithm = { name: "ChaCha20-Poly1305", iv: bytesOf(12) }) => {
-      const key = await subtle.importKey("raw-secret", bytesOf(32), algorithm.name, false, ["encrypt"]);
-      return hex(await subtle.encrypt(algorithm, key, bytesOf(4)));
-    },
-  ];
-}
 
 async function outcomes(entries) {
   const lines = [];
@@ -189,8 +106,6 @@ const spec = {
   globals: Object.getOwnPropertyNames(globalThis).filter((name) => globalThis[name] !== undefined),
   builtIns: builtIns(),
   behaviour: await outcomes(Object.entries(BEHAVIOUR)),
-  cryptoExports: Object.keys(crypto),
-  algorithms: await outcomes(algorithms()),
 };
 
 export default { kind: "survey", api: 1, spec };

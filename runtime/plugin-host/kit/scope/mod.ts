@@ -1,23 +1,15 @@
 // The globals of a plugin's bundle inside a test process: those of the sandbox, no more and no fewer. This prevents
-// accidents; it is no sandbox. What Node.js lacks comes from the mirror, a process of the sandbox's Deno
-// (../mirror/main.ts).
+// accidents; it is no sandbox.
 
-import nodeCrypto from "node:crypto";
-import { Mirror, type MirrorCommand } from "../mirror/client.ts";
 import { addBuiltIns } from "./built-ins.ts";
-import { mirroredCrypto, mirroredWebCrypto } from "./crypto.ts";
 
 export interface Scope {
   /** Stands for the global object. */
   readonly global: object;
   /** Throws for a missing name, as an identifier does. */
   readonly strict: object;
-  /** The exports of node:crypto. */
-  cryptoModule(): object;
 }
 
-/** The mirror that all bundles of the process share. */
-let mirror: Mirror | undefined;
 let builtInsAdded: Promise<void> | undefined;
 
 function refuseEvaluation(): never {
@@ -25,21 +17,16 @@ function refuseEvaluation(): never {
 }
 
 /**
- * Creates the scope of a bundle. `missing` has the globals that the sandbox lacks. `command` starts the mirror. It is
- * absent if the sandbox has the same runtime as the test, so that only the globals differ.
+ * Creates the scope of a bundle. `missing` has the globals that the sandbox lacks. `isOtherRuntime`: the sandbox runs
+ * Deno and the test does not, so that the built-ins differ too.
  */
-export async function createScope(missing: readonly string[], command?: MirrorCommand): Promise<Scope> {
-  if (mirror === undefined && command !== undefined) {
-    mirror = new Mirror(command);
-    builtInsAdded = addBuiltIns(mirror);
-  }
+export async function createScope(missing: readonly string[], isOtherRuntime: boolean): Promise<Scope> {
+  if (isOtherRuntime) builtInsAdded ??= addBuiltIns();
   await builtInsAdded;
 
-  const webCrypto = mirror === undefined ? crypto : mirroredWebCrypto(mirror);
   const overrides: Record<PropertyKey, unknown> = {
     eval: refuseEvaluation,
     Function: new Proxy(Function, { apply: refuseEvaluation, construct: refuseEvaluation }),
-    crypto: webCrypto,
   };
   const hidden = new Set<PropertyKey>(missing);
   const ownerOf = (name: PropertyKey): object =>
@@ -59,9 +46,5 @@ export async function createScope(missing: readonly string[], command?: MirrorCo
       throw new ReferenceError(`${String(name)} is not defined: the sandbox has no such global`);
     },
   });
-  return {
-    global,
-    strict,
-    cryptoModule: () => (mirror === undefined ? nodeCrypto : mirroredCrypto(mirror, webCrypto)),
-  };
+  return { global, strict };
 }
