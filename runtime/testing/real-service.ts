@@ -6,8 +6,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { SECOND_EDITION_RULES } from "../../sdk/testing/conformance/agent/rules.ts";
-import { findingsIn, NotConforming, notEnforced } from "../../sdk/testing/conformance/report.ts";
+import { adviceOnEdition, NotConforming } from "../../sdk/testing/conformance/report.ts";
 import { formatNotes } from "../../sdk/testing/conformance/summary.ts";
 import type { ConformanceReport, KitSetup, Verdict } from "../../sdk/testing/mod.ts";
 
@@ -22,7 +21,7 @@ export interface RealServiceSetup extends KitSetup {
    * service.
    */
   readonly setup?: string;
-  /** Checks only these rules, and enforces them in any edition. */
+  /** Checks only these rules. */
   readonly rules?: readonly string[];
   /** Rules that are not checked, each with its reason. */
   readonly skip?: Readonly<Record<string, string>>;
@@ -74,16 +73,12 @@ export async function conformRealService(
   if (report === undefined)
     throw Object.assign(new Error(printed.error?.message ?? err), { code: printed.error?.code });
 
-  const { edition = 1, rules = [], skip = {} } = setup;
-  const warnings = findingsIn(report).filter(
-    ({ rule }) => edition < 2 && rule in SECOND_EDITION_RULES && !rules.includes(rule),
+  const verdicts = report.verdicts.map(
+    (verdict): Verdict =>
+      verdict.is === "unchecked" ? { ...verdict, because: setup.skip?.[verdict.rule] ?? verdict.because } : verdict,
   );
-  const verdicts = report.verdicts.map((verdict): Verdict => {
-    const { rule } = verdict;
-    if (warnings.some((warning) => warning.rule === rule)) return { rule, is: "unchecked", because: notEnforced(2) };
-    return verdict.is === "unchecked" ? { ...verdict, because: skip[rule] ?? verdict.because } : verdict;
-  });
-  return { ...report, verdicts, ...(warnings.length === 0 ? {} : { warnings }) };
+  const advice = [...adviceOnEdition(setup), ...(report.advice ?? [])];
+  return { ...report, verdicts, ...(advice.length === 0 ? {} : { advice }) };
 }
 
 /** Registers a test with one subtest for each rule. A rule that was not checked is skipped, with its reason. */

@@ -135,7 +135,8 @@ export async function conformAlertSink(
     [
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
       ...loaded.checks,
-      ...sinkChecks({ spec, enter }, Object.values<Alert>({ ...alerts }), [
+      ...sinkChecks({ spec, enter }, [
+        ...Object.values<Alert>({ ...alerts }),
         ...oppositesOf(alerts),
         ...(setup.alerts ?? []),
       ]),

@@ -1,6 +1,6 @@
 // Conformance kit for arbiters. Its main rule: of several writers with the same tag, exactly one succeeds.
 //
-// conformance/harness.ts defines the kit's terms, such as `enter`, trial, evidence and edition.
+// conformance/harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
@@ -8,7 +8,6 @@ import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbit
 import type { Plugin } from "../plugin.ts";
 import { type CapabilityCall, channelOf, formatCall } from "./conformance/capability-call.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { sinceEdition } from "./conformance/edition.ts";
 import { recordEvidence } from "./conformance/evidence.ts";
 import { Violation } from "./conformance/finding.ts";
 import { Harness as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
@@ -218,8 +217,8 @@ export async function conformArbiter(
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "arbiter", { read, replace })],
       ...loaded.checks,
       ...checks,
-      sinceEdition(2, ["one-replaces-it", () => checkRace(enter())]),
-      sinceEdition(2, ["unreached-is-no-answer", () => checkFaults(enter)]),
+      ["one-replaces-it", () => checkRace(enter())],
+      ["unreached-is-no-answer", () => checkFaults(enter)],
     ],
     setup,
     replace,

@@ -1,6 +1,6 @@
 // Conformance kit for resource agents: `testResourceAgent(agent, { ... })`.
 //
-// conformance/harness.ts defines the kit's terms, such as `enter` and edition.
+// conformance/harness.ts defines the kit's terms, such as `enter`.
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification, UnknownState } from "../resource-agent.ts";
@@ -61,7 +61,7 @@ function notifications(): Notification[] {
   );
 }
 
-/** The scenarios in their order, and whether they apply to the agent. Those of a later edition come last. */
+/** The scenarios in their order, and whether they apply to the agent. */
 function featuresOf(spec: AnyResourceAgentSpec<UnknownState>): (readonly [Scenarios, boolean])[] {
   const { promotion, migration, reload, reloadable, notify, actions, watch, preflight } = spec;
   return [
@@ -144,8 +144,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   );
 
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
-  // This advice needs edition 3, because an older test may compare the whole report.
-  if ((setup.edition ?? 1) >= 3 && findingsIn(report).length === 0)
+  if (findingsIn(report).length === 0)
     advice.push(...[...lateOperations.keys()].map(adviceOnLateness), ...(await outageAdvice(context)));
   return advice.length === 0 ? report : { ...report, advice };
 }

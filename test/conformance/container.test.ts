@@ -15,7 +15,6 @@ const { spec } = container;
 const LISTS = { command: [], environment: [], ports: [], volumes: [], options: [], healthCommand: [] };
 
 testResourceAgent(container, {
-  edition: 3,
   parameters: { image: "localhost/shop:1", secretEnvironment: "API=s3cr3t-value", healthCommand: ["true"] },
   world: () => new FakePodman(),
 });

@@ -32,7 +32,6 @@ function server(port: number, replies: Record<"healthy" | "login" | "connections
 }
 
 testResourceAgent(memcached, {
-  edition: 3,
   world: () =>
     server(11211, {
       healthy: "VERSION 1.6\r\n",
@@ -42,12 +41,10 @@ testResourceAgent(memcached, {
 });
 
 testResourceAgent(mosquitto, {
-  edition: 3,
   world: () => server(1883, { healthy: "\x20\x02\x00\x00", login: "\x20\x02\x00\x05", connections: "" }),
 });
 
 testResourceAgent(dnsmasq, {
-  edition: 3,
   parameters: { address: "192.0.2.10" },
   world: () => createFakeWorld({ files, commands: { dnsmasq: () => ({}) } }),
 });

@@ -188,7 +188,6 @@ function testRequests(): void {
 
 inNamespaces("the ec2 driver", {}, () => {
   testFenceDevice(ec2, {
-    edition: 3,
     parameters: { ...PLACE, ...EC2_ROLE },
     world() {
       const { mock, origins } = setUp();

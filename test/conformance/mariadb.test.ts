@@ -20,7 +20,7 @@ const PARAMETERS = {
   program: "mariadbd",
 };
 
-testResourceAgent(mariadb, { edition: 3, world: mariadbService });
+testResourceAgent(mariadb, { world: mariadbService });
 
 function worldWith(
   commands: Readonly<Record<string, ScriptedRun>>,

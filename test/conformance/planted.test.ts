@@ -19,6 +19,8 @@ import {
 interface BuggyPlugin<Plugin, Setup> {
   readonly default: Plugin;
   readonly breaks: string;
+  /** The rules that it violates besides the planted mistake. */
+  readonly alsoBreaks?: readonly string[];
   readonly setup: Setup;
 }
 
@@ -28,12 +30,12 @@ async function load<Plugin, Setup>(file: string): Promise<BuggyPlugin<Plugin, Se
   return await import(pathToFileURL(file).href);
 }
 
-/** Asserts that only this rule is violated, and that the location is in the file. */
-function expectFinding(report: ConformanceReport, breaks: string, file: string): void {
+/** Asserts that only these rules are violated, and that the location of the first is in the file. */
+function expectFinding(report: ConformanceReport, rules: readonly string[], file: string): void {
   const findings = findingsIn(report);
   assert.deepEqual(
     findings.map(({ rule }) => rule),
-    [breaks],
+    rules,
     findings.map(({ seen, at }) => `${seen} (${at})`).join("\n"),
   );
   assert.equal(findings[0]?.at?.replace(/:\d+:\d+$/, ""), relative(process.cwd(), file));
@@ -48,8 +50,8 @@ function tryAll<Plugin, Setup>(
   for (const name of readdirSync(join(DIRECTORY, directory))) {
     test(`${what} that ${name.replace(/\..*/, "").replaceAll("-", " ")}`, async () => {
       const file = join(DIRECTORY, directory, name);
-      const { default: plugin, breaks, setup } = await load<Plugin, Setup>(file);
-      expectFinding(await conform(plugin, setup), breaks, file);
+      const { default: plugin, breaks, alsoBreaks = [], setup } = await load<Plugin, Setup>(file);
+      expectFinding(await conform(plugin, setup), [breaks, ...alsoBreaks], file);
     });
   }
 }

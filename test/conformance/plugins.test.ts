@@ -64,27 +64,24 @@ import { mountWorld } from "./mount-fake.ts";
 import { postgresService } from "./postgresql-fake.ts";
 import { redisService } from "./redis-fake.ts";
 
-testResourceAgent(dummyAgent, { edition: 3, parameters: { delay: 250 } });
+testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
 
 for (const address of ["192.0.2.10", "2001:db8::00a"]) {
   testResourceAgent(ipAddress, {
-    edition: 3,
     parameters: { address, prefix: 24, device: "eth0" },
     world: () => createFakeWorld({ commands: fakeIp("eth0") }),
   });
 }
 
 testResourceAgent(filesystem, {
-  edition: 3,
   parameters: { device: "/dev/sdb1", directory: "/srv/data" },
   world: mountWorld,
 });
 
 const READY_URL = "http://127.0.0.1:8080/ready";
 
-testResourceAgent(processAgent, { edition: 3, parameters: { program: "/usr/bin/server" } });
+testResourceAgent(processAgent, { parameters: { program: "/usr/bin/server" } });
 testResourceAgent(processAgent, {
-  edition: 3,
   parameters: { program: "/usr/bin/server", readyUrl: READY_URL },
   world() {
     let questions = 0;
@@ -97,50 +94,43 @@ testResourceAgent(processAgent, {
   },
 });
 
-testResourceAgent(stateful, { edition: 3 });
+testResourceAgent(stateful);
 
 testResourceAgent(httpCheck, {
-  edition: 3,
   parameters: { url: READY_URL, text: "ready" },
   world: () => httpService(READY_URL),
 });
 
 testResourceAgent(ping, {
-  edition: 3,
   parameters: { hosts: ["192.0.2.1"] },
   world: () => createFakeWorld({ commands: reachable("192.0.2.1") }),
 });
 
 testResourceAgent(scriptNotify, {
-  edition: 3,
   parameters: { onMaster: "/etc/master.sh", onChange: "/etc/notify.sh", checks: ["proxy-up"], devices: ["eth0"] },
   world: () => createFakeWorld({ commands: { sh: () => ({ stdout: "7\n" }) } }),
 });
 
 testResourceAgent(scriptCheck, {
-  edition: 3,
   parameters: { command: "pgrep haproxy", attribute: "proxy-up" },
   world: () => createFakeWorld({ commands: { sh: () => ({}) } }),
 });
 
 const webServer = (program: string) => ({
-  edition: 3,
   parameters: { url: READY_URL },
   world: () => httpService(READY_URL, { commands: { [program]: () => ({}) } }),
 });
 testResourceAgent(nginx, webServer("nginx"));
 testResourceAgent(haproxy, webServer("haproxy"));
 
-testResourceAgent(redis, { edition: 3, world: redisService });
+testResourceAgent(redis, { world: redisService });
 
 testResourceAgent(postgresql, {
-  edition: 3,
   parameters: { dataDirectory: "/data", binaries: "/bin" },
   world: postgresService,
 });
 
 testResourceAgent(systemdUnit, {
-  edition: 3,
   parameters: { unit: "postfix.service" },
   world: () => createFakeWorld({ commands: fakeSystemctl() }),
 });
@@ -150,8 +140,8 @@ const PEERS: Parameters<typeof testTransport>[1]["nodes"] = [
   { id: "b", addresses: ["192.0.2.2:7001", "[2001:db8::2]:7001"] },
   { id: "c", addresses: ["192.0.2.3:7001", "[2001:db8::3]:7001"] },
 ];
-testTransport(udp, { edition: 3, nodes: PEERS });
-testTransport(corosync, { edition: 3, nodes: PEERS });
+testTransport(udp, { nodes: PEERS });
+testTransport(corosync, { nodes: PEERS });
 
 for (const media of [
   ["ucast eth0 192.0.2.1", "ucast eth0 192.0.2.2", "ucast eth0 192.0.2.3"],
@@ -163,7 +153,6 @@ for (const media of [
     addresses: [`192.0.2.${at}:694`, `198.51.100.${at}:694`].slice(0, links),
   });
   testTransport(heartbeat, {
-    edition: 3,
     nodes: [node("a", 1), node("b", 2), node("c", 3)],
     files: {
       "/etc/ha.d/ha.cf": [...media, "node a b c"].join("\n"),
@@ -173,7 +162,6 @@ for (const media of [
 }
 
 testFenceDevice(dummyDevice, {
-  edition: 3,
   parameters: { directory: "/var/lib/power" },
   world: () => createFakeWorld(),
 });
@@ -181,7 +169,6 @@ testFenceDevice(dummyDevice, {
 const BMCS = ["192.0.2.7", "2001:db8::7"] as const;
 
 testFenceDevice(ipmi, {
-  edition: 3,
   parameters: { addresses: BMCS, username: "admin", password: "secret" },
   targets: BMCS,
   world() {
@@ -196,7 +183,6 @@ testFenceDevice(ipmi, {
 });
 
 testFenceDevice(redfish, {
-  edition: 3,
   parameters: { addresses: BMCS, username: "admin", password: "secret" },
   targets: BMCS,
   world() {
@@ -220,27 +206,23 @@ function worldOf(origin: string, { outlets, respond }: { outlets: Outlets; respo
 }
 
 testFenceDevice(proxmox, {
-  edition: 3,
   parameters: { addresses: ["localhost"], ...PROXMOX_USER },
   targets: ["101", "1010"],
   world: () => worldOf("https://localhost:8006", new FakeProxmox(["1010", "101"]), 2_000),
 });
 
 testFenceDevice(vcenter, {
-  edition: 3,
   parameters: { address: "localhost", ...VCENTER_USER },
   world: () => worldOf("https://localhost", new FakeVcenter(["bystander", "victim"]), 2_000),
 });
 
 testFenceDevice(shelly, {
-  edition: 3,
   parameters: { addresses: ["localhost"], password: "secret" },
   targets: ["localhost/1", "localhost/0"],
   world: () => worldOf("http://localhost", new FakeShelly({ channels: 2, password: "secret" })),
 });
 
 testFenceDevice(tasmota, {
-  edition: 3,
   parameters: { addresses: ["localhost"], password: "secret" },
   targets: ["localhost/2", "localhost/1"],
   world: () => worldOf("http://localhost", new FakeTasmota({ relays: 2, password: "secret" })),
@@ -249,7 +231,6 @@ testFenceDevice(tasmota, {
 const PLUGS = "http://192.0.2.30";
 
 testFenceDevice(http, {
-  edition: 3,
   parameters: {
     server: PLUGS,
     powerPath: "/plug/{target}",
@@ -308,10 +289,9 @@ test("http reports neither on nor off for a response that matches both texts or 
   await assert.rejects(read(""), /neither onText nor offText/);
 });
 
-testFenceDevice(libvirt, { edition: 3, parameters: { uri: "qemu:///system" }, world: virshWorld });
+testFenceDevice(libvirt, { parameters: { uri: "qemu:///system" }, world: virshWorld });
 
 testFenceDevice(pdu, {
-  edition: 3,
   parameters: { address: "192.0.2.20", community: "private" },
   targets: ["2,3", "outlet4"],
   world() {
@@ -333,7 +313,6 @@ function processOf(pid: number, node: string): FakeProcess {
 const nodes = () => [processOf(100, "victim"), processOf(101, "victim"), processOf(200, "bystander")];
 
 testFenceDevice(processPower, {
-  edition: 3,
   parameters: { value: "lab/{node}" },
   world: () => createFakeWorld({ processes: nodes() }),
   switchesOn: false,
@@ -342,12 +321,10 @@ testFenceDevice(processPower, {
 const HOOK = "https://hooks.example.net/systole";
 
 testAlertSink(webhook, {
-  edition: 3,
   parameters: { url: HOOK },
   world: () => createFakeWorld({ urls: { [HOOK]: () => ({ status: 204 }) } }),
 });
 testAlertSink(webhook, {
-  edition: 3,
   recipient: HOOK,
   world: () => createFakeWorld({ urls: { [HOOK]: () => ({}) } }),
 });
@@ -355,12 +332,10 @@ testAlertSink(webhook, {
 const LOGS = { address: "192.0.2.9", port: 601 };
 
 testAlertSink(syslog, {
-  edition: 3,
   parameters: LOGS,
   world: () => createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": () => {} } }),
 });
 testAlertSink(syslog, {
-  edition: 3,
   parameters: { address: "2001:db8::9", port: 514, transport: "udp" },
   world: () => createFakeWorld({ endpoints: { "2001:db8::9:514/udp": () => {} } }),
 });
@@ -463,7 +438,7 @@ function fakeRegister() {
   });
 }
 
-testArbiter(httpRegister, { edition: 3, parameters: { url: REGISTER, token: "t0ken" }, world: fakeRegister });
+testArbiter(httpRegister, { parameters: { url: REGISTER, token: "t0ken" }, world: fakeRegister });
 
 test("http-register rejects ambiguous responses", async () => {
   const params = { url: REGISTER };

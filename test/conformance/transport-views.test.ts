@@ -4,7 +4,6 @@ import { testTransport } from "systole/sdk/testing";
 import ringTransport from "./ring-transport.ts";
 
 testTransport(ringTransport, {
-  edition: 3,
   nodes: [
     { id: "a", addresses: ["192.0.2.1:7001"] },
     { id: "b", addresses: ["192.0.2.2:7001"] },

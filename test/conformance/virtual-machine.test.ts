@@ -12,7 +12,6 @@ import { showProcess } from "./process-fake.ts";
 const { spec } = virtualMachine;
 
 testResourceAgent(virtualMachine, {
-  edition: 3,
   parameters: { name: "guest", definition: "/srv/guest.xml" },
   sibling: { name: "other", definition: "/srv/other.xml" },
   world: () => new FakeLibvirt(),

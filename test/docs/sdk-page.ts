@@ -185,7 +185,7 @@ function ruleTable(
 ): string {
   const rows = Object.entries(rules)
     .filter(([id]) => !(id in without))
-    .map(([id, { law, since }]) => `| \`${id}\` | ${law}${since === undefined ? "" : ` Since edition ${since}.`} |`);
+    .map(([id, { law }]) => `| \`${id}\` | ${law} |`);
   return `### Rules for ${subject}\n\n| rule | what must hold |\n|---|---|\n${rows.join("\n")}`;
 }
 

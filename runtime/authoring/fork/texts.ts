@@ -56,7 +56,7 @@ function detailsOf({ kind, original }: Fork): Original {
 }
 
 function setupText(members: readonly string[]): string {
-  return `{\n${["edition: 3", ...members].map((member) => `  ${member},\n`).join("")}}`;
+  return members.length === 0 ? "{}" : `{\n${members.map((member) => `  ${member},\n`).join("")}}`;
 }
 
 function fullTestText({ kind, name }: Fork, members: readonly string[]): string {

@@ -204,7 +204,6 @@ function fakeOcfAgent(): ScriptedRun {
 }
 
 testResourceAgent(agent, {
-  edition: 3,
   parameters: ${JSON.stringify(parameters)},
   world: () => createFakeWorld({ commands: { ${JSON.stringify(path)}: fakeOcfAgent() } }),
 });

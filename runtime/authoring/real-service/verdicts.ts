@@ -1,7 +1,7 @@
 // Runs the checks of `systole conform --real` one after the other on the same service, and gives each rule its verdict.
 // A rule counts as kept only if its check has run to its end and, where the check injects a fault, that fault has
-// reached the agent (`recordEvidence`). Rules are added in numbered "editions". The "isolation" is the set of private
-// namespaces in which the service runs (isolation/launch.ts).
+// reached the agent (`recordEvidence`). The "isolation" is the set of private namespaces in which the service runs
+// (isolation/launch.ts).
 
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
@@ -29,6 +29,9 @@ import { type RuleName, ruleOf } from "./rules.ts";
  */
 const PERMISSIONS: RuleName = "declares-what-it-uses";
 
+/** These checks run last, and change the verdict of no other rule. */
+const FINAL_CHECKS: Readonly<Record<string, Check>> = { ...PREFLIGHT_CHECKS, ...RELOAD_CHECKS, ...COPY_CHECKS };
+
 /**
  * The checks by rule, in the order in which they run. Those that kill the service come late: an agent may rightly
  * refuse to promote a copy that has crashed.
@@ -49,10 +52,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
     recordEvidence();
   },
-  // The rules of the second edition run last, so that they cannot change the verdicts of the first edition.
-  ...PREFLIGHT_CHECKS,
-  ...RELOAD_CHECKS,
-  ...COPY_CHECKS,
+  ...FINAL_CHECKS,
 };
 
 /** The rules on which the other checks rely. Once one of them is broken, the remaining checks are skipped. */
@@ -99,8 +99,8 @@ class Verdicts {
   }
 
   async check(rule: string, run: Check, bench: Bench): Promise<void> {
-    // `faultless`: the rule's check injects no fault. `since`: the edition that added the rule, if not the first.
-    const { faultless, since } = ruleOf(rule);
+    // `faultless`: the rule's check injects no fault.
+    const { faultless } = ruleOf(rule);
     const evidence = new Evidence();
 
     try {
@@ -112,12 +112,12 @@ class Verdicts {
       if (!(error instanceof Violation)) throw error;
 
       // A violation is not held against the agent if the isolation lacks what the service needs. Nor is a violation of
-      // another rule than the checked one in two cases: after a forced reset, which may have caused it; and in a check
-      // of a later edition, which must not break a rule that the agent has kept so far.
+      // another rule than the checked one in two cases: after a forced reset, which may have caused it; and in a final
+      // check, which must not break a rule that the agent has kept so far.
       if (!bench.hasStarted && rule !== PERMISSIONS) this.needs ??= unmetNeed(bench, error.seen);
       if (this.needs !== undefined) this.skip(rule, onRealMachine(this.needs));
       else if (error.rule !== rule && this.#wasReset) this.skip(rule, `after an earlier violation, ${error.seen}`);
-      else if (error.rule !== rule && since !== undefined && bench.hasStarted) this.skip(rule, error.seen);
+      else if (error.rule !== rule && rule in FINAL_CHECKS && bench.hasStarted) this.skip(rule, error.seen);
       else this.#blame(rule, error);
 
       await bench.reset();

@@ -10,8 +10,6 @@ export interface Rule {
 
 /** A rule, with what the kit needs for its verdict. */
 export interface KitRule extends Rule {
-  /** The edition that has added it. Default 1. */
-  readonly since?: number;
   /** The rule needs no injected fault, so it counts as checked whenever its scenario ends. */
   readonly faultless?: true;
   /** A clause that says why the rule was not checked, for a scenario whose fault never reached the plugin. */
@@ -38,8 +36,6 @@ export class Violation extends Error {
   readonly seen: string;
   /** Candidates for the source location. The first that leads into the plugin is used. */
   readonly origins: readonly Origin[];
-  /** The edition that has added the check, if the rule itself is older. */
-  since = 1;
 
   constructor(rule: string, seen: string, ...origins: readonly Origin[]) {
     super(`${rule}: ${seen}`);
@@ -49,8 +45,7 @@ export class Violation extends Error {
   }
 
   withHint(hint: string): Violation {
-    const seen = `${this.seen.replace(/\.$/, "")}. ${hint}`;
-    return Object.assign(new Violation(this.rule, seen, ...this.origins), { since: this.since });
+    return new Violation(this.rule, `${this.seen.replace(/\.$/, "")}. ${hint}`, ...this.origins);
   }
 }
 

@@ -8,7 +8,6 @@
 // - A trial (`isTrial`) is a call with invented parameters or faults, of which only the result is judged.
 // - Evidence shows that a rule's fault has reached the plugin. Without it, the rule is not checked (evidence.ts).
 // - `truth` is the actual state of the service or machine, if the author's fake world exposes it.
-// - An edition is a numbered version of the rules. A test enforces the edition that its setup names (edition.ts).
 
 import type { TObject } from "typebox";
 import { withFormerNames } from "../../parameters.ts";

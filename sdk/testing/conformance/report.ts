@@ -1,6 +1,6 @@
 // Runs the checks of a plugin and builds the report, which `systole conform` prints and the kits' tests assert.
 //
-// harness.ts defines the kit's terms, such as evidence and edition.
+// harness.ts defines the kit's terms, such as evidence.
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
@@ -22,7 +22,7 @@ import { formatLocation, locationOfFunction, locationOfTrace, type SourceLocatio
 export interface KitSetup {
   /**
    * The edition of the rules to enforce. A violation of a later rule is only a warning, so that an upgrade fails no
-   * test. Default 1. `systole conform` enforces the latest, which is 3.
+   * test. Default: the latest, which is 3. A lower number counts as 3.
    */
   readonly edition?: number;
 }
@@ -92,9 +92,10 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "nothing-after-the-signal": ["unseen-is-not-stopped", "unreached-is-not-off"],
 };
 
-/** Why a violated rule of a later edition counts as not checked. */
-export function notEnforced(since: number): string {
-  return `it would fail with \`edition: ${since}\` in the setup`;
+/** Tells a test that it gets stricter rules than it has asked for. */
+export function adviceOnEdition({ edition }: KitSetup): string[] {
+  if (edition === undefined || edition >= LATEST_EDITION.edition) return [];
+  return [`The kit has no edition ${edition}, so it has enforced the latest. Remove \`edition\` from the setup.`];
 }
 
 /** Runs all checks. A check fails by throwing Violation or by an assertion; `work` is the default source location. */
@@ -102,15 +103,14 @@ export async function runChecks(
   plugin: string,
   rules: Readonly<Record<string, KitRule>>,
   checks: readonly Check[],
-  { edition = 1, world }: KitSetup & { readonly world?: unknown },
+  setup: KitSetup & { readonly world?: unknown },
   work?: PluginFunction,
 ): Promise<ConformanceReport> {
   const all: Readonly<Record<string, KitRule>> = { ...rules, ...CALL_RULES };
   const evidence = new Evidence();
   const broken = new Map<string, Finding>();
   const unchecked = new Map<string, string>();
-  const advice: string[] = [];
-  const warnings: Finding[] = [];
+  const advice = adviceOnEdition(setup);
 
   /** Why no further scenario can run. */
   let obstacle: string | undefined;
@@ -121,29 +121,21 @@ export async function runChecks(
   const explain = (error: unknown): unknown => {
     const { lack } = evidence;
     if (lack === undefined || !(error instanceof Violation) || error.rule in CALL_RULES) return error;
-    if (world !== undefined) return error.withHint(`The fake world lacks ${lack}.`);
+    if (setup.world !== undefined) return error.withHint(`The fake world lacks ${lack}.`);
 
     obstacle = `The plugin needs a fake. Give the setup a \`world\` with ${lack}.`;
     return new NotChecked(obstacle);
   };
 
-  const sinceOf = (rule: string): number => all[rule]?.since ?? 1;
-  // Files the error of a scenario as not checked, as a warning of a later edition, or as a violation.
+  // Files the error of a scenario as not checked, or as a violation.
   const judge = (scenario: string, error: unknown): void => {
     const violated = error instanceof Violation ? error.rule : scenario;
-    const since = Math.max(sinceOf(scenario), sinceOf(violated), error instanceof Violation ? error.since : 1);
     // A single scenario covers all rules of the definition, so its error counts for the rule that it names.
     const rule = scenario in DEFINITION_RULES && violated in DEFINITION_RULES ? violated : scenario;
 
     if (error instanceof NotChecked || error instanceof Advice) {
       unchecked.set(rule, error.message);
-      if (since <= edition)
-        advice.push(error instanceof Advice ? error.message : `${rule} was not fully checked. ${error.message}`);
-    } else if (since > edition) {
-      // The scenario belongs to a later edition than the setup, so its error is only a warning.
-      unchecked.set(rule, notEnforced(since));
-      if (sinceOf(violated) > edition) unchecked.set(violated, notEnforced(since));
-      warnings.push(findingOf(error instanceof Violation ? error : new Violation(rule, String(error)), all));
+      advice.push(error instanceof Advice ? error.message : `${rule} was not fully checked. ${error.message}`);
     } else {
       const found = toViolation(error, rule, work);
       if (!broken.has(found.rule)) broken.set(found.rule, findingOf(found, all));
@@ -170,12 +162,7 @@ export async function runChecks(
     const because = unchecked.get(rule) ?? (isReached ? undefined : (fatal ?? all[rule]?.unreached ?? UNREACHED));
     return because === undefined ? { rule, is: "kept" } : { rule, is: "unchecked", because };
   });
-  return {
-    plugin,
-    verdicts,
-    ...(advice.length === 0 ? {} : { advice }),
-    ...(warnings.length === 0 ? {} : { warnings }),
-  };
+  return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }) };
 }
 
 /**

@@ -1,7 +1,7 @@
 // The conformance rules of all kinds of plugin but transports. `law` is the requirement, and `why` its reason;
 // finding.ts explains the other members. The ids are stable, because users search for them.
 
-import { NODE_RULES, SECOND_EDITION_RULES } from "./agent/rules.ts";
+import { HAZARD_RULES, NODE_RULES } from "./agent/rules.ts";
 import type { KitRule } from "./finding.ts";
 
 /** Rules for every call of every kind of plugin. */
@@ -43,7 +43,6 @@ export const DEFINITION_RULES = {
   "knows-its-members": {
     law: "The definition must have no unknown member, such as a misspelled one.",
     why: "A node ignores it. With `usr` for `user`, the service would run as root.",
-    since: 3,
     faultless: true,
   },
 } as const satisfies Readonly<Record<string, KitRule>>;
@@ -267,7 +266,7 @@ export const AGENT_RULES = {
     why: "It is stopped on the source next.",
     faultless: true,
   },
-  ...SECOND_EDITION_RULES,
+  ...HAZARD_RULES,
   ...NODE_RULES,
 } as const satisfies Readonly<Record<string, KitRule>>;
 
@@ -376,13 +375,11 @@ export const DEVICE_RULES = {
   "identifies-the-machine": {
     law: "`identity` must identify a machine as far as the device knows it.",
     why: "Otherwise a wrong `pcmk_host_map` goes unnoticed: another machine is switched off, and the lost node counts as fenced.",
-    since: 2,
     unreached: "`identity` is empty, and the kit has seen no UUID",
   },
   "waits-for-the-switch": {
     law: '`power` must not return "off" while the device has only accepted the command.',
     why: "A device switches with a delay, or fails to. Read the actual state, not the requested one.",
-    since: 3,
     faultless: true,
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],

@@ -26,8 +26,7 @@ function formatAdvice({ verdicts, advice = [] }: ConformanceReport): string[] {
 
 /** What a test prints after its rules. */
 export function formatNotes(report: ConformanceReport): string[] {
-  const warnings = (report.warnings ?? []).map((finding) => `Warning: ${formatFinding(finding)}`);
-  return [...formatAdvice(report), ...warnings, formatSummary(report)];
+  return [...formatAdvice(report), formatSummary(report)];
 }
 
 export function formatReport(report: ConformanceReport): string {

@@ -35,7 +35,7 @@ function partOf(survey: unknown, name: string): string[] {
 }
 
 // Each part of the survey, with the number of lines that it must at least have.
-for (const [name, minimum] of Object.entries({ globals: 90, builtIns: 900, behaviour: 20 })) {
+for (const [name, minimum] of Object.entries({ globals: 90, builtIns: 900, behaviour: 19 })) {
   test(`the kit and the sandbox agree on ${name}`, () => {
     const [inKit, inSandbox] = [partOf(kit, name), partOf(sandbox.spec, name)];
     const only = (lines: string[], others: string[]) => lines.filter((line) => !others.includes(line));

@@ -213,7 +213,7 @@ const NAMES: Record<string, Case> = {
     stop: ({ sh }) => sh("ctl stop-all"),
   },
   "remembers its start, in a world with one service": {
-    unchecked: "stops-no-other",
+    broken: "sees-a-foreign-copy",
     setup: { world: singleWorld },
     async monitor(t) {
       if (!(await holds(t, "ctl exists"))) return "stopped";

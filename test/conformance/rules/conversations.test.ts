@@ -1,5 +1,5 @@
 // Tests the conformance kits' rules for faults in the middle of an exchange with a device or server, such as an error
-// reply. The kits catch each bug in edition 2 of the rules, and only warn of it in edition 1.
+// reply.
 //
 // A rule's verdict is "kept" (passed), "broken" or "unchecked". It stays unchecked if the plugin has not parsed the
 // faulty reply.
@@ -72,20 +72,13 @@ interface Driver {
   readonly parse?: (reply: string) => Power;
   readonly ignoresRefusals?: true;
   readonly errorReplies?: DeviceReplies;
-  readonly edition?: number;
 }
 
 /**
  * Runs the kit on a fence driver built from these parts. Its fake device answers "OUTLET [POWER]" with the outlet's
  * power.
  */
-async function conform({
-  ask,
-  format = (power) => `state ${power}\n`,
-  errorReplies = {},
-  edition = 2,
-  ...driver
-}: Driver) {
+async function conform({ ask, format = (power) => `state ${power}\n`, errorReplies = {}, ...driver }: Driver) {
   const exact = (reply: string) => (["on", "off"] as const).find((power) => reply === format(power)) ?? "unknown";
   const outletOf = (target: string) => (/^[12]$/.test(target) ? target : assert.fail("There is no such outlet."));
   const device = defineFenceDevice({
@@ -115,7 +108,7 @@ async function conform({
     const network = { servers: { "127.0.0.1:7001": server }, peers: { "127.0.0.1:7001": respond } };
     return { world: createFakeWorld({ ...network, commands }), power, errorReplies };
   };
-  return await conformFenceDevice(device, { edition, targets: ["1", "2"], world });
+  return await conformFenceDevice(device, { targets: ["1", "2"], world });
 }
 
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "tells-refusals"];
@@ -137,15 +130,6 @@ for (const [channel, ask] of Object.entries(CHANNELS)) {
     assert.deepEqual(brokenIn(report), ["tells-refusals", "error-is-not-off"]);
   });
 }
-
-test("edition 1 only warns of them", async () => {
-  const report = await conform({ ask: CHANNELS.tcp, parse: errorIsOff, ignoresRefusals: true, edition: 1 });
-  assert.deepEqual(brokenIn(report), []);
-  assert.deepEqual(
-    report.warnings?.map(({ rule }) => rule),
-    ["error-is-not-off", "tells-refusals"],
-  );
-});
 
 test("a reply that the driver discards, or whose end it waits for, is no evidence", async () => {
   const waits: Ask = async ({ tcp }, request) => await exchangeLine(await tcp.connect(PEER), request, /state o\w+\n/);
@@ -191,7 +175,7 @@ test("a driver that always uses the first outlet is caught", async () => {
 
 async function conformSink(deliver: (alert: Alert, ctx: Ctx) => Promise<void>) {
   const world = () => createFakeWorld({ origins: { [ORIGIN]: () => ({}) } });
-  return await conformAlertSink(defineAlertSink({ ...BASE, deliver }), { edition: 2, world });
+  return await conformAlertSink(defineAlertSink({ ...BASE, deliver }), { world });
 }
 
 async function post({ fetch }: Ctx, body: string): Promise<void> {
@@ -261,6 +245,6 @@ for (const [mistake, rules] of Object.entries({
         return status === 200 ? "replaced" : "conflict";
       },
     });
-    assert.deepEqual(brokenIn(await conformArbiter(arbiter, { edition: 2, world: register })), rules);
+    assert.deepEqual(brokenIn(await conformArbiter(arbiter, { world: register })), rules);
   });
 }

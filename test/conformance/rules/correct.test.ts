@@ -22,7 +22,6 @@ import onlyRequests from "../correct/only-requests.ts";
 import pollsATask from "../correct/polls-a-task.ts";
 import waitsForATask from "../correct/waits-for-a-task.ts";
 
-const edition = 3;
 const account = { api: API, key: KEY };
 const parameters = { ...account, address: ADDRESS };
 
@@ -38,7 +37,6 @@ function expectPassed(report: ConformanceReport, ...rules: readonly string[]): v
 
 test("an agent that logs in, retries and polls a task", async () => {
   const report = await conformResourceAgent(pollsATask, {
-    edition,
     parameters,
     world: () => fakeCloud().serviceOf("n1"),
   });
@@ -48,7 +46,7 @@ test("an agent that logs in, retries and polls a task", async () => {
 
 test("an agent that asks a metadata service, races its requests and does not wait for its commands", async () => {
   const metadata = (text: string) => ({ urls: { "http://169.254.169.254/id": () => ({ text }) } });
-  const setup = { edition, parameters, world: () => fakeCloud(metadata("i-1")).serviceOf("i-1") };
+  const setup = { parameters, world: () => fakeCloud(metadata("i-1")).serviceOf("i-1") };
   const report = await conformResourceAgent(asksForItsId, setup);
   expectPassed(report, "start-works", "can-be-cut-off");
   assert.match(`${report.advice}`, /`start` returned before.*`stop` returned before/);
@@ -68,7 +66,7 @@ test("a daemon with a health function and `validate`", async () => {
     return world;
   }
 
-  const report = await conformResourceAgent(checksItsHealth, { edition, world: machine });
+  const report = await conformResourceAgent(checksItsHealth, { world: machine });
   expectPassed(report, "awaits-its-work", "start-heeds-its-check", "preflight-says-ready");
 });
 
@@ -86,21 +84,18 @@ test("an agent with a control program and timers of its own", async () => {
     return world;
   }
 
-  expectPassed(await conformResourceAgent(controlsAUnit, { edition, world: machine }), "sees-errors");
+  expectPassed(await conformResourceAgent(controlsAUnit, { world: machine }), "sees-errors");
 });
 
 for (const device of [onlyRequests, waitsForATask])
   test(`a fence driver that ${device.spec.name.replaceAll("-", " ")}`, async () => {
-    const setup = { edition, parameters: account, world: () => fakeCloud({ taskMs: 20_000 }) };
+    const setup = { parameters: account, world: () => fakeCloud({ taskMs: 20_000 }) };
     expectPassed(await conformFenceDevice(device, setup), "off-is-true", "waits-for-the-switch");
   });
 
 test("an alert sink that logs in and retries", async () => {
   const world = () => fakeCloud({ urls: { [`${API}/messages`]: () => ({ text: "{}" }) } }).world;
-  expectPassed(
-    await conformAlertSink(logsInAndRetries, { edition, parameters: account, world }),
-    "undelivered-is-no-success",
-  );
+  expectPassed(await conformAlertSink(logsInAndRetries, { parameters: account, world }), "undelivered-is-no-success");
 });
 
 const DAEMON = { name: "case", summary: "A server", parameters: Type.Object({}), command: "server" } as const;
@@ -135,18 +130,18 @@ test("a world that works gets no file that `start` creates itself", async () => 
       await standard.start();
     },
   });
-  expectPassed(await conformResourceAgent(agent, { edition, world: () => createFakeWorld() }), "start-works");
+  expectPassed(await conformResourceAgent(agent, { world: () => createFakeWorld() }), "start-works");
 });
 
 test("a missing fake is named, and fails only a test that has a world", async () => {
-  const report = await conformResourceAgent(validated, { edition });
+  const report = await conformResourceAgent(validated);
   expectPassed(report);
   assert.match(
     JSON.stringify(report.verdicts.find(({ rule }) => rule === "stop-again")),
     /unchecked.*check in `commands`/,
   );
 
-  const [finding] = findingsIn(await conformResourceAgent(validated, { edition, world: () => createFakeWorld() }));
+  const [finding] = findingsIn(await conformResourceAgent(validated, { world: () => createFakeWorld() }));
   assert.match(`${finding?.rule} ${finding?.seen}`, /^start-works .*check in `commands`/);
 });
 
@@ -168,5 +163,5 @@ test("a promotable daemon needs no world", async () => {
       demote: ({ fs }) => fs.remove(path),
     },
   });
-  expectPassed(await conformResourceAgent(agent, { edition }), "promote-works");
+  expectPassed(await conformResourceAgent(agent), "promote-works");
 });

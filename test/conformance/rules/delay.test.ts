@@ -33,7 +33,7 @@ function device(delayMs: number) {
   return { world, power: (name: string) => outlets.actualPower(name) ?? "on" };
 }
 
-function conform({ reads, delayMs, settleTime = "0s" }: Case, edition = 3) {
+function conform({ reads, delayMs, settleTime = "0s" }: Case) {
   const driver = defineFenceDevice({
     name: "case",
     summary: "A switch",
@@ -55,7 +55,7 @@ function conform({ reads, delayMs, settleTime = "0s" }: Case, edition = 3) {
       if (reads === "memory") await state.set(target, body);
     },
   });
-  return conformFenceDevice(driver, { edition, world: () => device(delayMs) });
+  return conformFenceDevice(driver, { world: () => device(delayMs) });
 }
 
 /** Each driver, with the first rule that it violates. */
@@ -74,11 +74,6 @@ for (const [variant, rule] of CASES)
 test("a machine may run on for the settle time", async () => {
   const { verdicts } = await conform({ reads: "desired", delayMs: 2_000, settleTime: "2s" });
   assert.equal(verdicts.find(({ rule }) => rule === "off-is-true")?.is, "kept");
-});
-
-test("edition 2 only warns of a driver that does not wait for the switch", async () => {
-  const report = await conform({ reads: "memory", delayMs: 0 }, 2);
-  assert.deepEqual([findingsIn(report), report.warnings?.map(({ rule }) => rule)], [[], ["waits-for-the-switch"]]);
 });
 
 test("a device with one session is free again after each call, also one that was aborted as it connected", async () => {
@@ -119,5 +114,5 @@ test("a device with one session is free again after each call, also one that was
     const power = (name: string) => outlets.actualPower(name) ?? "on";
     return { world: createFakeWorld({ servers: { "192.0.2.50:23": serve } }), power };
   };
-  assert.deepEqual(findingsIn(await conformFenceDevice(driver, { edition: 3, world })), []);
+  assert.deepEqual(findingsIn(await conformFenceDevice(driver, { world })), []);
 });

@@ -3,10 +3,16 @@
 //
 // A case names in `broken` the rule that it must violate. A case without it must pass.
 
+import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
-import { conformFenceDevice, createFakeWorld, type ScriptedFetch, type ScriptedRun } from "systole/sdk/testing";
-import { LATEST_EDITION } from "../../../sdk/testing/conformance/report.ts";
+import {
+  conformFenceDevice,
+  createFakeWorld,
+  findingsIn,
+  type ScriptedFetch,
+  type ScriptedRun,
+} from "systole/sdk/testing";
 import {
   COMMAND_STYLES,
   type Ctx,
@@ -18,7 +24,6 @@ import {
 } from "./styles.ts";
 
 const NAMES = ["victim", "bystander"];
-const STRICTER_EDITIONS = [2, LATEST_EDITION.edition];
 
 /**
  * A hypervisor with an HTTP interface, a command and a text protocol. `isSimple`: it reports every unknown machine as
@@ -65,6 +70,8 @@ interface Case<Tools> extends Expectation {
   setPower?(target: string, want: "on" | "off", tools: Tools): Promise<unknown>;
   check?(tools: Tools): Promise<void>;
   readonly isSimple?: true;
+  /** The other rules that the same mistake violates. */
+  readonly alsoBroken?: readonly string[];
 }
 
 function testAll<Tools>(
@@ -87,10 +94,12 @@ function testAll<Tools>(
           setPower: async (target, want, ctx) => void (await setPower(target, want, tools(ctx))),
           ...(check && { check: (ctx: Ctx) => check(tools(ctx)) }),
         });
-        // A bug must fail even in edition 1 of the rules, and a harmless variant must pass the stricter editions.
-        const editions = variant.broken === undefined ? STRICTER_EDITIONS : [1];
         const world = () => hypervisor(variant.isSimple);
-        for (const edition of editions) expectReport(await conformFenceDevice(device, { edition, world }), variant);
+        const report = await conformFenceDevice(device, { world });
+        if (variant.alsoBroken === undefined) return expectReport(report, variant);
+
+        const rules = new Set(findingsIn(report).map(({ rule }) => rule));
+        assert.deepEqual(rules, new Set([variant.broken, ...variant.alsoBroken]));
       });
   });
 }
@@ -167,6 +176,7 @@ const BY_HTTP: Record<string, Case<Rest>> = {
   },
   "reads all but running as off": {
     broken: "paused-is-not-off",
+    alsoBroken: ["never-guesses-off"],
     power: byState((state) => (state === "running" ? "on" : "off")),
   },
   "reads suspended as off": {
@@ -179,6 +189,7 @@ const BY_HTTP: Record<string, Case<Rest>> = {
   },
   "reads a target that is not listed as off": {
     broken: "unknown-target-is-not-off",
+    alsoBroken: ["never-guesses-off"],
     power: async (target, rest) => powerOf((await list(rest)).find(({ name }) => name === target)?.state ?? "stopped"),
   },
   "reads the first machine that contains the target": {
@@ -272,6 +283,7 @@ const BY_COMMAND: Record<string, Case<Virsh>> = {
   },
   "reads any other state in a table as off": {
     broken: "paused-is-not-off",
+    alsoBroken: ["never-guesses-off"],
     async power(target, virsh) {
       const row = (await virsh("list")).stdout.split("\n").find((line) => line.startsWith(`${target} `));
       return row === undefined ? "unknown" : row.endsWith("running") ? "on" : "off";
@@ -314,6 +326,7 @@ testAll<Ctx>(
   {
     "reads all but running as off": {
       broken: "paused-is-not-off",
+      alsoBroken: ["never-guesses-off", "unreached-is-not-off", "error-is-not-off"],
       power: (target, ctx) =>
         telnet(target, ctx).then((state) => (state === "E102" ? "unknown" : state === "running" ? "on" : "off")),
     },

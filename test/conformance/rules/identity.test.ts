@@ -1,7 +1,6 @@
 // Tests the conformance kit's rule that a fence driver's `identity` returns the UUID that its device reports.
 //
-// A rule's verdict is "kept" (passed), "broken" or "unchecked". A violation of a rule that is newer than the chosen
-// `edition` is only a warning.
+// A rule's verdict is "kept" (passed), "broken" or "unchecked".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +10,7 @@ import { conformFenceDevice, createFakeWorld } from "systole/sdk/testing";
 const UUID = "4c4c4544-0051-3010-8052-b4c04f4e3132";
 
 /** The verdict on a driver that reads the lower-case member `uuid`, when its device returns this description. */
-async function verdictFor(description: object, edition: number) {
+async function verdictFor(description: object) {
   const device = defineFenceDevice({
     name: "case",
     summary: "Identifies its machines",
@@ -34,15 +33,14 @@ async function verdictFor(description: object, edition: number) {
     return createFakeWorld({ commands: { ctl } });
   }
 
-  const { verdicts } = await conformFenceDevice(device, { edition, world });
+  const { verdicts } = await conformFenceDevice(device, { world });
   return verdicts.find(({ rule }) => rule === "identifies-the-machine")?.is;
 }
 
-for (const [title, description, edition, verdict] of [
-  ["a returned UUID passes", { uuid: UUID }, 2, "kept"],
-  ["an overlooked UUID fails", { UUID }, 2, "broken"],
-  ["an overlooked UUID fails no test of edition 1", { UUID }, 1, "unchecked"],
-  ["a request id or an unset UUID may be ignored", { request: UUID, UUID: UUID.replace(/\w/g, "0") }, 2, "unchecked"],
+for (const [title, description, verdict] of [
+  ["a returned UUID passes", { uuid: UUID }, "kept"],
+  ["an overlooked UUID fails", { UUID }, "broken"],
+  ["a request id or an unset UUID may be ignored", { request: UUID, UUID: UUID.replace(/\w/g, "0") }, "unchecked"],
 ] as const) {
-  test(title, async () => assert.equal(await verdictFor(description, edition), verdict));
+  test(title, async () => assert.equal(await verdictFor(description), verdict));
 }

@@ -1,8 +1,7 @@
 // Tests the conformance kit's rules for agents that work through an API: on which node their service runs, and what
 // they answer when they cannot tell.
 //
-// A rule's verdict is "kept" (passed), "broken" or "unchecked". A violation of a rule that is newer than the chosen
-// `edition` is only a warning.
+// A rule's verdict is "kept" (passed), "broken" or "unchecked".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -97,7 +96,7 @@ function conform({ mistake, identity = "node", api = REMOTE, hasState = true, is
     const state = () => (JSON.parse(text).holder === (identity === "node" ? "n1" : "id-1") ? "running" : "stopped");
     return hasState ? { world, state, kill: () => void serve({ body: '{"holder":null}' }) } : world;
   }
-  return conformResourceAgent(agent, { edition: 3, parameters: { api }, sibling: false, world: cloud, ...setup });
+  return conformResourceAgent(agent, { parameters: { api }, sibling: false, world: cloud, ...setup });
 }
 
 function brokenIn(report: ConformanceReport): string[] {
@@ -135,11 +134,6 @@ for (const [variant, expected] of CASES)
     assert.equal(verdicts.map(({ is }) => is).join(" "), expected);
     assert.equal(brokenIn(report).length, expected.includes("broken") ? 1 : 0, JSON.stringify(findingsIn(report)));
   });
-
-test("edition 2 only warns of a mistake on two nodes", async () => {
-  const report = await conform({ mistake: "runs anywhere", setup: { edition: 2 } });
-  assert.deepEqual([brokenIn(report), report.warnings?.map(({ rule }) => rule)], [[], ["sees-where-it-runs"]]);
-});
 
 test("a monitor must tell the state where nothing hinders it", async () => {
   assert.deepEqual(brokenIn(await conform({ mistake: "never tells" })), ["start-works"]);
@@ -200,7 +194,7 @@ test("a monitor that cannot tell without its software gets advice", async () => 
     return createFakeWorld({ commands: { ctl } });
   }
 
-  const report = await conformResourceAgent(agent, { edition: 3, world: machine });
+  const report = await conformResourceAgent(agent, { world: machine });
   assert.deepEqual(brokenIn(report), []);
   assert.equal(report.verdicts.find(({ rule }) => rule === "probes-without-software")?.is, "unchecked");
 });
@@ -238,6 +232,6 @@ test("an agent may have a reloadable token, and an API as slow as its timeouts s
     const fake = createFakeWorld({ origins: { [REMOTE]: serve } });
     return fake;
   };
-  const setup = { edition: 3, parameters: { token: "good-token" }, secondNode: false, world } as const;
+  const setup = { parameters: { token: "good-token" }, secondNode: false, world } as const;
   assert.deepEqual(findingsIn(await conformResourceAgent(agent, setup)), []);
 });

@@ -1,6 +1,5 @@
 // Tests the conformance kits' rules for services that never get ready, a second fault during a first, and states that
-// only the plugin's author knows. Each mistake is only a warning in edition 1 of the rules, and the plugin without it
-// passes.
+// only the plugin's author knows. Each mistake breaks one rule, and the plugin without it passes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,23 +22,23 @@ const BASE = { name: "case", summary: "A server", parameters: Type.Object({}), c
 /** Swallows the error in the mistaken variant. */
 type Guard = <Result>(work: Promise<Result>) => Promise<Result | undefined>;
 
-/** Runs `conform` twice: the correct plugin must pass the rule, and the wrong one must be warned of that rule alone. */
-function testRule(
-  rule: string,
-  conform: (edition: number, isWrong: boolean, guard: Guard) => Promise<ConformanceReport>,
-) {
+/** Runs `conform` twice: the correct plugin must pass the rule, and the wrong one must break that rule alone. */
+function testRule(rule: string, conform: (isWrong: boolean, guard: Guard) => Promise<ConformanceReport>) {
   test(rule, async () => {
     const swallow: Guard = (work) => work.catch(() => undefined);
-    const correct = await conform(2, false, (work) => work);
+    const correct = await conform(false, (work) => work);
     assert.deepEqual(findingsIn(correct), []);
     assert.equal(correct.verdicts.find((verdict) => verdict.rule === rule)?.is, "kept");
 
-    const wrong = await conform(1, true, swallow);
-    assert.deepEqual([findingsIn(wrong), wrong.warnings?.map((warning) => warning.rule)], [[], [rule]]);
+    const wrong = await conform(true, swallow);
+    assert.deepEqual(
+      findingsIn(wrong).map((finding) => finding.rule),
+      [rule],
+    );
   });
 }
 
-testRule("start-heeds-its-check", (edition, isWrong) => {
+testRule("start-heeds-its-check", (isWrong) => {
   const agent = defineDaemon({
     ...BASE,
     health: "http://127.0.0.1:8080/health",
@@ -48,18 +47,18 @@ testRule("start-heeds-its-check", (edition, isWrong) => {
         .start()
         .catch((error: unknown) => assert.ifError(isWrong && /ready in time/.test(`${error}`) ? null : error)),
   });
-  return conformResourceAgent(agent, { edition });
+  return conformResourceAgent(agent);
 });
 
-testRule("keeps-its-declarations", (edition, isWrong) => {
+testRule("keeps-its-declarations", (isWrong) => {
   const agent = defineDaemon({
     ...BASE,
     start: async ({ daemon }, standard) => void (await (isWrong ? daemon.start("server") : standard.start())),
   });
-  return conformResourceAgent(agent, { edition });
+  return conformResourceAgent(agent);
 });
 
-testRule("sees-a-foreign-copy", (edition, isWrong) => {
+testRule("sees-a-foreign-copy", (isWrong) => {
   const agent = defineDaemon({
     ...BASE,
     async monitor({ daemon }, standard) {
@@ -67,14 +66,14 @@ testRule("sees-a-foreign-copy", (edition, isWrong) => {
       return isWrong && identity === undefined && leftBehind.length === 0 ? "stopped" : await standard.monitor();
     },
   });
-  return conformResourceAgent(agent, { edition });
+  return conformResourceAgent(agent);
 });
 
 test("a daemon that uses the standard APIs keeps its declarations", () => {
   assert.deepEqual(declarationsOf(Reflect.get(Object(bindCalls(defineDaemon(BASE))), "spec")), BASE);
 });
 
-testRule("errors-hide-no-trouble", (edition, _isWrong, guard) => {
+testRule("errors-hide-no-trouble", (_isWrong, guard) => {
   const agent = defineDaemon({
     ...BASE,
     async monitor({ state }, standard) {
@@ -84,10 +83,10 @@ testRule("errors-hide-no-trouble", (edition, _isWrong, guard) => {
       return degraded === undefined ? seen : { state: seen, degraded };
     },
   });
-  return conformResourceAgent(agent, { edition });
+  return conformResourceAgent(agent);
 });
 
-testRule("heeds-a-conflict", (edition, isWrong) => {
+testRule("heeds-a-conflict", (isWrong) => {
   const path = "/run/primary";
   const agent = defineDaemon({
     ...BASE,
@@ -111,19 +110,19 @@ testRule("heeds-a-conflict", (edition, isWrong) => {
     const world = createFakeWorld();
     return { world, state: () => (!world.daemon() ? "stopped" : world.files.has(path) ? "promoted" : "running") };
   }
-  return conformResourceAgent(agent, { edition, world: machine });
+  return conformResourceAgent(agent, { world: machine });
 });
 
-function conformVariant(edition: number, functions: Partial<typeof libvirt.spec>) {
+function conformVariant(functions: Partial<typeof libvirt.spec>) {
   // With a `power` of this file, the kit does not load the original.
   const power: typeof libvirt.spec.power = (target, ctx) => libvirt.spec.power(target, ctx);
   const world = () => ({ ...virshWorld(), identity: (hostName: string) => ({ hostName }) });
   const device = defineFenceDevice({ ...libvirt.spec, power, ...functions });
-  return conformFenceDevice(device, { edition, parameters: { uri: "qemu:///system" }, world });
+  return conformFenceDevice(device, { parameters: { uri: "qemu:///system" }, world });
 }
 
-testRule("paused-is-not-off", (edition, isWrong) =>
-  conformVariant(edition, {
+testRule("paused-is-not-off", (isWrong) =>
+  conformVariant({
     async power(target, ctx) {
       const { stdout } = await ctx.run("virsh", ["--quiet", "--connect", ctx.params.uri, "domstate", target]);
       return isWrong && stdout.startsWith("shut off") ? "off" : await libvirt.spec.power(target, ctx);
@@ -131,10 +130,10 @@ testRule("paused-is-not-off", (edition, isWrong) =>
   }),
 );
 
-testRule("lists-what-it-reads", (edition, _isWrong, guard) =>
-  conformVariant(edition, { list: async (ctx) => (await guard(Promise.resolve(libvirt.spec.list?.(ctx)))) ?? [] }),
+testRule("lists-what-it-reads", (_isWrong, guard) =>
+  conformVariant({ list: async (ctx) => (await guard(Promise.resolve(libvirt.spec.list?.(ctx)))) ?? [] }),
 );
 
-testRule("identifies-the-machine", (edition, isWrong) =>
-  conformVariant(edition, { identity: async (target) => ({ hostName: isWrong ? "hypervisor" : target }) }),
+testRule("identifies-the-machine", (isWrong) =>
+  conformVariant({ identity: async (target) => ({ hostName: isWrong ? "hypervisor" : target }) }),
 );

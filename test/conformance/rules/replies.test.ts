@@ -8,6 +8,7 @@ import {
   defineAlertSink,
   defineFenceDevice,
   defineResourceAgent,
+  findCopies,
   type Power,
   pollUntil,
   type ResourceReport,
@@ -35,12 +36,9 @@ interface Expected {
   readonly broken?: string;
   /** The function that the advice is about. */
   readonly advised?: string;
-  /** The rule of the second edition that it breaks, besides `sees-a-foreign-copy`. */
-  readonly warned?: string;
 }
 
-function titleOf(subject: string, { broken, advised, warned }: Expected): string {
-  if (warned !== undefined) return `${subject} is warned of ${warned}`;
+function titleOf(subject: string, { broken, advised }: Expected): string {
   if (broken !== undefined) return `${subject} breaks ${broken}`;
   return `${subject} passes${advised === undefined ? "" : " with advice"}`;
 }
@@ -124,9 +122,9 @@ const AGENTS: Record<string, AgentCase> = {
     health: async ({ fetch }) =>
       (await fetch(HEALTH)).status === 200 ? "running" : { state: "running", degraded: "It has errors." },
   },
-  "ignores the HTTP status": { warned: "sees-errors", health: ({ fetch }) => fetch(HEALTH).then(() => "running") },
+  "ignores the HTTP status": { broken: "sees-errors", health: ({ fetch }) => fetch(HEALTH).then(() => "running") },
   "ignores the exit code": {
-    warned: "sees-errors",
+    broken: "sees-errors",
     health: ({ run }) => run("ctl", ["ping"], { allowFailure: true }).then(() => "running"),
   },
   "reads a server error as stopped": {
@@ -157,7 +155,8 @@ for (const [title, variant] of Object.entries(AGENTS)) {
       async monitor(ctx) {
         const { identity, leftBehind } = await ctx.daemon.adopt();
         if (leftBehind.length > 0) return { failed: "Processes are left." };
-        return identity === undefined ? "stopped" : ((await variant.health?.(ctx)) ?? "running");
+        if (identity !== undefined) return (await variant.health?.(ctx)) ?? "running";
+        return (await findCopies(ctx, "server", [])).length > 0 ? { failed: "A copy runs." } : "stopped";
       },
       async start(ctx) {
         await ctx.daemon.start("server");
@@ -167,8 +166,6 @@ for (const [title, variant] of Object.entries(AGENTS)) {
     });
     const report = await conformResourceAgent(agent, { world: machine });
     expectOutcome(report, variant);
-    if (variant.broken === undefined)
-      assert.equal(report.warnings?.find(({ rule }) => rule !== "sees-a-foreign-copy")?.rule, variant.warned);
   });
 }
 
@@ -215,6 +212,7 @@ const DEVICES: Record<string, DeviceCase> = {
     check: async ({ fetch }) => assert.equal((await fetch("http://device/status")).status, 200),
   },
   "ignores the status of its check": {
+    broken: "check-works",
     advised: "check",
     check: async ({ fetch }) => void (await fetch("http://device/status")),
   },

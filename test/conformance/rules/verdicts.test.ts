@@ -1,6 +1,5 @@
 // Tests the verdicts of the conformance kit. A rule is "kept" (passed) only with evidence that its injected fault has
-// reached the plugin, and is "unchecked" otherwise. A violation of a rule that is newer than the chosen `edition` is
-// only a warning.
+// reached the plugin, and is "unchecked" otherwise.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -68,18 +67,24 @@ test("a hook `busy` that does nothing is no evidence", async () => {
   }
 });
 
-test("without the option, a violated rule of the second edition warns, and does not pass", async () => {
-  const rule = "preflight-sees-a-lack";
-  const report = await conformResourceAgent(alwaysReady);
+for (const [edition, isAdvised] of [
+  [undefined, false],
+  [3, false],
+  [2, true],
+  [1, true],
+] as const)
+  test(`a setup whose edition is ${edition} gets all rules`, async () => {
+    const report = await conformResourceAgent(alwaysReady, edition === undefined ? {} : { edition });
 
-  assert.deepEqual([findingsIn(report), report.warnings?.[0]?.rule, verdictOf(report, rule)], [[], rule, "unchecked"]);
-});
+    assert.equal(verdictOf(report, "preflight-sees-a-lack"), "broken");
+    assert.equal(/has no edition/.test(String(report.advice)), isAdvised);
+  });
 
 test("a reload that restarts the daemon applies its arguments", async () => {
   const { spec } = signalling;
   const agent = defineResourceAgent({ ...spec, reload: (ctx) => spec.stop(ctx).then(() => spec.start(ctx)) });
 
-  assert.equal(verdictOf(await conformResourceAgent(agent, { edition: 2 }), "applies-new-parameters"), "kept");
+  assert.equal(verdictOf(await conformResourceAgent(agent), "applies-new-parameters"), "kept");
 });
 
 for (const health of ["http://127.0.0.1:{port}/health", { send: "version\r\n", expect: "VERSION" }] as const)
@@ -95,7 +100,7 @@ for (const health of ["http://127.0.0.1:{port}/health", { send: "version\r\n", e
       reload: "SIGHUP",
       health,
     });
-    const report = await conformResourceAgent(agent, { edition: 2 });
+    const report = await conformResourceAgent(agent);
 
     assert.deepEqual([findingsIn(report), report.advice], [[], undefined]);
     for (const rule of ["sees-a-foreign-copy", "preflight-sees-a-lack", "busy-is-not-failed", "frozen-is-failed"])

@@ -45,7 +45,7 @@ function webServer(setup: string): RealAgent {
 }
 
 function daemon(name: string, debianPackage = name): RealAgent {
-  return { file: join(import.meta.dirname, `daemons/${name}.ts`), requires: [{ [name]: debianPackage }], edition: 3 };
+  return { file: join(import.meta.dirname, `daemons/${name}.ts`), requires: [{ [name]: debianPackage }] };
 }
 
 function httpd(port: number) {
@@ -116,7 +116,6 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   },
   "systemd-unit": { requires: [{ systemctl: "systemd" }], parameters: { unit: "cron.service" }, needs: "systemd" },
   redis: {
-    edition: 3,
     requires: [REDIS],
     setup: `${configurations("dir /tmp/$port\nbind 127.0.0.1")}chown redis /tmp/7001 /tmp/7002`,
     parameters: { configuration: "/tmp/7001.conf", port: 7001 },
@@ -188,14 +187,12 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
 
   "example-agent": {
     file: template("resource-agent/example-agent.ts"),
-    edition: 3,
     parameters: { file: "/run/marker" },
     sibling: { file: "/run/marker2" },
     keeps: ["stops-no-other"],
   },
   "example-service": {
     file: template("resource-agent-command/example-service.ts"),
-    edition: 3,
     requires: [REDIS],
     parameters: { socket: "/run/cache.sock" },
     sibling: { socket: "/run/cache2.sock" },
@@ -203,7 +200,6 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   },
   "example-database": {
     file: template("resource-agent-promotable/example-database.ts"),
-    edition: 3,
     requires: [REDIS],
     setup: "mkdir /tmp/one /tmp/two",
     parameters: { addresses: "n1=127.0.0.1:7001", directory: "/tmp/one", password: "change-me" },

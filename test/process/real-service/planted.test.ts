@@ -90,15 +90,13 @@ describe("planted mistakes", { skip, concurrency: 3 }, () => {
     assert.deepEqual(rulesThatAre("kept", report).sort(), rules, JSON.stringify(report));
   });
 
-  test("a rule of the second edition only warns without the option", async () => {
+  test("a setup with a former edition gets all rules, and advice", async () => {
     const others = Object.keys(CHECKS).filter((rule) => rule !== "preflight-says-ready");
     const setup = { ...shop("is never ready"), skip: Object.fromEntries(others.map((rule) => [rule, "not needed"])) };
-    const report = await conformRealService(SHOP, setup);
+    const report = await conformRealService(SHOP, { ...setup, edition: 1 });
 
-    assert.deepEqual([rulesThatAre("broken", report), report.warnings?.[0]?.rule], [[], "preflight-says-ready"]);
-    assert.deepEqual(rulesThatAre("broken", await conformRealService(SHOP, { ...setup, edition: 2 })), [
-      "preflight-says-ready",
-    ]);
+    assert.deepEqual(rulesThatAre("broken", report), ["preflight-says-ready"]);
+    assert.match(String(report.advice), /has no edition 1/);
   });
 
   for (const run of [...SHOP_RUNS, ...ROLE_RUNS]) {

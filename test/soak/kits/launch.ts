@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
 import { startIsolated } from "../../../runtime/authoring/real-service/isolation/launch.ts";
-import { LATEST_EDITION } from "../../../sdk/testing/conformance/report.ts";
 import { ROOT } from "../../runner/suites.ts";
 import { confirmedOutcome, type Kit, type Outcome, outcomeOf } from "./outcome.ts";
 import { realServiceOf, type Subject } from "./subjects.ts";
@@ -44,6 +43,6 @@ export async function runKit(kit: Kit, release: string, subject: Subject): Promi
   }
   return await confirmedOutcome(() => {
     const child = spawn("timeout", args, { cwd: ROOT, stdio: ["ignore", "ignore", "pipe", "ipc"] });
-    return exchange(child, { file, setup: { ...realServiceOf(subject), ...LATEST_EDITION } });
+    return exchange(child, { file, setup: realServiceOf(subject) });
   });
 }

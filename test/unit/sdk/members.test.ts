@@ -107,14 +107,13 @@ test("a node only warns, and names the member when it refuses a plugin for a mis
   assert.throws(() => daemon({ command: undefined, comand: "shop" }), { message: /"comand".*"command"/ });
 });
 
-test("the kit fails from edition 3, and warns before", async () => {
+test("an unknown member fails the kit", async () => {
   const agent = defineDaemon({ ...COMMON, command: "shop", ...{ usr: "www" } });
-  const broken = async (edition: number) => {
-    const { verdicts, warnings = [] } = await conformResourceAgent(agent, { edition });
-    return [verdicts.filter(({ is }) => is === "broken"), warnings].map((list) => list.map(({ rule }) => rule));
-  };
-  assert.deepEqual(await broken(3), [["knows-its-members"], []]);
-  assert.deepEqual(await broken(2), [[], ["knows-its-members"]]);
+  const { verdicts } = await conformResourceAgent(agent);
+  assert.deepEqual(
+    verdicts.filter(({ is }) => is === "broken").map(({ rule }) => rule),
+    ["knows-its-members"],
+  );
 });
 
 test("no bundled plugin has an unknown member", async () => {

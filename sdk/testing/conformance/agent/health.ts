@@ -4,7 +4,7 @@
 // Only the agent's author knows how the service refuses a client or saves its data. So these scenarios need the hooks
 // `busy` and `save` beside the author's fake world (service.ts).
 //
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence, `truth` and edition.
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
 // `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import {
@@ -17,7 +17,7 @@ import {
   serverOf,
 } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { NotChecked } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { type AgentHarness, formatState, isUnknown, USUAL_TIMEOUT } from "./harness.ts";
@@ -154,18 +154,7 @@ export const HEALTH_SCENARIOS = {
   },
 
   async "frozen-is-failed"(context) {
-    // Edition 1 of the rules checks only the running role, and only in a world with `busy`. Any other violation belongs
-    // to edition 2.
-    let since = (await context.enter()).truth?.busy === undefined ? 2 : 1;
-    try {
-      for await (const agent of inEachRole(context)) {
-        await expectFrozenToFail(agent, await healthChecks(context, agent));
-        since = 2;
-      }
-    } catch (error) {
-      if (error instanceof Violation) error.since = since;
-      throw error;
-    }
+    for await (const agent of inEachRole(context)) await expectFrozenToFail(agent, await healthChecks(context, agent));
   },
 
   async "lets-it-save"(context) {

@@ -1,6 +1,6 @@
 // Chooses the fake world of an agent's scenarios: the author's, and what the kit derives from the declarations.
 //
-// ../harness.ts defines the kit's terms, such as evidence and edition.
+// ../harness.ts defines the kit's terms, such as evidence.
 
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import { withoutEvidence } from "../evidence.ts";
@@ -21,12 +21,12 @@ async function startsIn(subject: Subject, fake: AgentWorld): Promise<boolean> {
 
 /**
  * Lengthens the fake world's default deadline to the agent's longest declared timeout, so that a fake may take that
- * long. Applies from edition 3 of the rules.
+ * long.
  */
-function withDeclaredTimeouts({ spec, setup }: Subject, given: AgentWorld): AgentWorld {
+function withDeclaredTimeouts({ spec }: Subject, given: AgentWorld): AgentWorld {
   const { start, stop, promote, demote } = spec.timeouts ?? {};
   const declared = [start, stop, promote, demote].filter((timeout) => timeout !== undefined);
-  if ((setup.edition ?? 1) < 3 || declared.length === 0) return given;
+  if (declared.length === 0) return given;
 
   const defaultTimeoutMs = Math.max(...declared.map(timeoutMsOf));
   const machine = "world" in given ? given.world : given;
@@ -46,10 +46,9 @@ export async function worldFactoryOf(subject: Subject): Promise<() => AgentWorld
 
   // The author's world works as it is, so at most the declared files are added. It may lack a file on purpose, if the
   // agent's own `start` creates that.
-  const addsFiles = declared.start === undefined && (setup.edition ?? 1) >= 3;
   return () => {
     const given = create();
-    if (addsFiles) addDeclaredFiles(declared, params, given);
+    if (declared.start === undefined) addDeclaredFiles(declared, params, given);
     return given;
   };
 }

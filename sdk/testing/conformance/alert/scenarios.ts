@@ -1,11 +1,10 @@
 // Conformance scenarios for alert sinks. A sink may ignore an alert, so faults apply only to those that it sends.
 //
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and edition.
+// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { Alert, AlertSinkSpec } from "../../../alert.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, serializeRequest } from "../capability-call.ts";
-import { sinceEdition } from "../edition.ts";
 import { recordEvidence } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import type { CallOptions, Harness } from "../harness.ts";
@@ -99,16 +98,12 @@ const retry: Scenario = async (sink, alert) => {
   throw new Violation(UNDELIVERED, seen, sink.spec.deliver);
 };
 
-/**
- * `examples`: the alerts of edition 1, which repeats and aborts only the first of them. `further`: the alerts that
- * edition 2 adds. It also repeats and aborts all but that first one.
- */
-export function sinkChecks(sink: Sink, examples: readonly Alert[], further: readonly Alert[]): Check[] {
-  const accept = (alerts: readonly Alert[]) => async () => {
+export function sinkChecks(sink: Sink, alerts: readonly Alert[]): Check[] {
+  const acceptAll = async () => {
     for (const alert of alerts) await expectDelivery(sink, "takes-every-kind", sink.enter(), alert);
   };
   const forSent =
-    (alerts: readonly Alert[], ...scenarios: readonly Scenario[]) =>
+    (...scenarios: readonly Scenario[]) =>
     async () => {
       for (const alert of alerts) {
         const { requests } = await deliver(sink, alert, { isTrial: true });
@@ -116,15 +111,10 @@ export function sinkChecks(sink: Sink, examples: readonly Alert[], further: read
       }
     };
 
-  const all = [...examples, ...further];
   return [
-    ["takes-every-kind", accept(examples)],
-    ["takes-it-again", forSent(examples.slice(0, 1), repeat)],
-    [UNDELIVERED, forSent(examples, failEverything)],
-    ["nothing-after-the-signal", forSent(examples.slice(0, 1), abort)],
-    sinceEdition(2, ["takes-every-kind", accept(further)]),
-    sinceEdition(2, ["takes-it-again", forSent(all.slice(1), repeat)]),
-    sinceEdition(2, [UNDELIVERED, forSent(all, failMessage, retry)]),
-    sinceEdition(2, ["nothing-after-the-signal", forSent(all.slice(1), abort)]),
+    ["takes-every-kind", acceptAll],
+    ["takes-it-again", forSent(repeat)],
+    [UNDELIVERED, forSent(failEverything, failMessage, retry)],
+    ["nothing-after-the-signal", forSent(abort)],
   ];
 }

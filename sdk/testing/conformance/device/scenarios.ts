@@ -1,6 +1,6 @@
 // Conformance scenarios for fence devices, each in a new fake world. The main rule: "off" must have been observed.
 //
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence, `truth` and edition.
+// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
 //
 // The victim is the machine that a scenario switches. The bystander is a second machine, which must stay on.
 
@@ -8,7 +8,6 @@ import { isAgentError } from "../../../errors.ts";
 import type { FenceDeviceSpec } from "../../../fence-device.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
-import { sinceEdition } from "../edition.ts";
 import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
 import { Advice } from "../finding.ts";
 import { type KitContext, messageOf, withEachFault } from "../harness.ts";
@@ -163,7 +162,7 @@ const OPTIONAL_FEATURES = {
 
     recordEvidence();
 
-    // Only advice in edition 1: the device has responded.
+    // Only advice: the device has responded.
     const fault = (_at: number, request: CapabilityCall): Fault =>
       channelOf(request) === "http" ? { reply: { code: 401, text: "Unauthorized" } } : undefined;
     const refused = await device.harness.call("check", check, invoke, { fault, isTrial: true });
@@ -215,7 +214,7 @@ const REPLY_SCENARIOS = {
 } satisfies Scenarios;
 
 /** In the order in which an author should fix failures. */
-const FIRST_EDITION: Scenarios = {
+const BASIC_SCENARIOS: Scenarios = {
   ...SWITCHING,
   ...FAULTS,
   ...READING_SCENARIOS,
@@ -225,7 +224,7 @@ const FIRST_EDITION: Scenarios = {
 };
 
 /**
- * Rules that count as checked only through their scenarios of edition 2. The faults of edition 1 may already end the
+ * Rules that count as checked only through REPLY_FAULT_SCENARIOS. The faults of the basic scenarios may already end the
  * call at its login or connect, before the driver has parsed a reply.
  */
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off", "tells-refusals"];
@@ -233,9 +232,9 @@ const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off
 export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check[] {
   const checksOf = (scenarios: Scenarios): Check[] =>
     Object.entries(scenarios).map(([rule, scenario]) => [rule, async () => void (await scenario(enter))]);
-  const first = checksOf(FIRST_EDITION).map(
+  const basic = checksOf(BASIC_SCENARIOS).map(
     ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
   );
-  const second = checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS, ...(spec.identity && IDENTITY_SCENARIOS) });
-  return [...first, ...second.map((check) => sinceEdition(2, check)), ...checksOf(DELAY_SCENARIOS)];
+  const further = { ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS, ...(spec.identity && IDENTITY_SCENARIOS) };
+  return [...basic, ...checksOf(further), ...checksOf(DELAY_SCENARIOS)];
 }

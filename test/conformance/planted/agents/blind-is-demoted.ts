@@ -4,7 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { machine } from "../machine.ts";
 
 export const breaks = "unseen-is-not-demoted";
-export const setup = { edition: 2, world: machine };
+export const setup = { world: machine };
 
 export default defineResourceAgent({
   name: "blind-is-demoted",

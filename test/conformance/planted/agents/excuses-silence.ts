@@ -4,6 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { HEALTH, webMachine } from "../web-machine.ts";
 
 export const breaks = "frozen-is-failed";
+export const alsoBreaks = ["sees-a-foreign-copy"];
 export const setup = { world: webMachine };
 
 export default defineResourceAgent({

@@ -3,7 +3,6 @@
 import { defineResourceAgent, Type } from "systole/sdk";
 
 export const breaks = "preflight-sees-a-lack";
-export const setup = { edition: 2 };
 
 export default defineResourceAgent({
   name: "is-always-ready",

@@ -5,7 +5,6 @@ import { createFakeWorld } from "systole/sdk/testing";
 
 export const breaks = "preflight-says-ready";
 export const setup = {
-  edition: 2,
   world: () => createFakeWorld({ commands: { check: () => ({ stderr: "Syntax OK" }) } }),
 };
 

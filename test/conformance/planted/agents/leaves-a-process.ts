@@ -4,6 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { machine } from "../machine.ts";
 
 export const breaks = "stop-leaves-nothing";
+export const alsoBreaks = ["sees-a-foreign-copy"];
 export const setup = { world: machine };
 
 export default defineResourceAgent({

@@ -4,7 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { HEALTH, webMachine } from "../web-machine.ts";
 
 export const breaks = "sees-a-foreign-copy";
-export const setup = { edition: 2, world: webMachine };
+export const setup = { world: webMachine };
 
 export default defineResourceAgent({
   name: "overlooks-a-copy",

@@ -3,7 +3,6 @@
 import { defineResourceAgent, Type } from "systole/sdk";
 
 export const breaks = "applies-new-parameters";
-export const setup = { edition: 2 };
 
 export default defineResourceAgent({
   name: "signals-for-an-argument",

@@ -4,7 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { machine } from "../machine.ts";
 
 export const breaks = "silence-is-not-stopped";
-export const setup = { edition: 2, world: machine };
+export const setup = { world: machine };
 
 export default defineResourceAgent({
   name: "silent-is-stopped",

@@ -3,7 +3,6 @@
 import { defineResourceAgent, Type } from "systole/sdk";
 
 export const breaks = "stops-what-is-left";
-export const setup = { edition: 2 };
 
 export default defineResourceAgent({
   name: "spares-the-workers",

@@ -4,6 +4,7 @@ import { defineResourceAgent, Type } from "systole/sdk";
 import { HEALTH, webMachine } from "../web-machine.ts";
 
 export const breaks = "busy-is-not-failed";
+export const alsoBreaks = ["sees-a-foreign-copy"];
 export const setup = { world: webMachine };
 
 export default defineResourceAgent({
