@@ -1,6 +1,7 @@
 // Drives the state machine of a remote node's daemon. It feeds the machine its inputs, and performs its effects on the
 // links to members, the plugin host, the watchdog and the disk.
 
+import { hash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { sanitizeMessage } from "../kernel/cib/content.ts";
 import { Driver } from "../kernel/driver.ts";
@@ -12,12 +13,13 @@ import { trialRunner } from "../node/rpc/plugin-trial.ts";
 import type { Log } from "../os/log.ts";
 import { announceAddresses } from "../os/neighbours.ts";
 import { realTimers } from "../os/timers.ts";
+import { watchNetwork } from "../os/watch/network.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
+import { ADDRESS_WAIT_MS, type LinkParams, type LinkResult } from "../protocol/remote/methods.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
-import { awaitAddresses } from "./addresses.ts";
 import { lockCib, type RemoteCluster } from "./cluster.ts";
 import type { Owner } from "./owner.ts";
 import type { OwnershipFile } from "./ownership-file.ts";
@@ -50,6 +52,26 @@ interface Connection {
 
 export function redactReason(text: string): string {
   return sanitizeMessage(withoutMarked(text));
+}
+
+/**
+ * Resolves when the digest of the addresses differs from the known one, or with `known` after a timeout. The member
+ * that owns the node searches the addresses for virtual IPs that should not be there.
+ */
+function awaitAddresses(known: LinkParams<"addresses">): Promise<LinkResult<"addresses">> {
+  return new Promise((resolve) => {
+    const respond = (result: LinkResult<"addresses">): void => {
+      clearTimeout(timer);
+      unsubscribe();
+      resolve(result);
+    };
+
+    const timer = setTimeout(() => respond(known), ADDRESS_WAIT_MS).unref();
+    const unsubscribe = watchNetwork(({ addresses }) => {
+      const digest = hash("sha256", JSON.stringify(addresses));
+      if (digest !== known.digest) respond({ digest, addresses });
+    });
+  });
 }
 
 export class DaemonHost {

@@ -5,9 +5,11 @@ import assert from "node:assert/strict";
 import { filledParameters } from "../../sdk/testing/parameters.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
-import type { ChangeOutcome } from "../kernel/messages.ts";
+import type { ArbiterCall, ArbiterOutcome, ChangeOutcome } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import type { AgentVerb, DeviceCall, DeviceOutcome } from "../services/calls.ts";
 import { readDevices } from "../services/fencer/devices.ts";
+import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";
 import { HandleCodec } from "../sim/codec.ts";
 import type { SimEnvironment, SimMachine } from "../sim/environment.ts";
@@ -18,13 +20,12 @@ import { EventQueue } from "../sim/queue.ts";
 import { Random } from "../sim/random.ts";
 import { AgentRunner, type InjectedFault } from "./agent-runner.ts";
 import { AlertRunner, type AlertRunnerDeps } from "./alert-runner.ts";
-import { pluginArbiter } from "./arbiter.ts";
 import { type HostComponents, SimulatedHost } from "./host.ts";
 import { createNodeMachine } from "./node-machine.ts";
 import { builtInSwitch, type PowerHost, pluginDevice } from "./power.ts";
 import { RemoteHost } from "./remote-host.ts";
-import { PendingRequests } from "./requests.ts";
 import type { NamedNode, Scenario } from "./scenario.ts";
+import type { ClusterArbiter } from "./types.ts";
 import { VirtualCalls } from "./virtual-call.ts";
 
 /** Longest step of virtual time before pending promises get to run. */
@@ -32,6 +33,74 @@ const MAX_STEP_MS = 1_000;
 
 /** Kinds and codes of the cluster events that are copied to the log. */
 const LOGGED_EVENTS = new Set(["operation", "fence", "node-unclean"]);
+
+/** Runs the arbiter plugin of a test cluster. Every node can reach its server, even an isolated one. */
+function pluginArbiter(
+  calls: VirtualCalls,
+  { arbiter, parameters, world }: ClusterArbiter,
+): NonNullable<SimEnvironment["arbiter"]> {
+  const { spec } = arbiter;
+  const params = filledParameters(spec.parameters, parameters ?? {});
+  const fake = world();
+  const state = new Map<string, string>();
+
+  return {
+    perform(_node, call, timeoutMs, response) {
+      calls.begin({
+        context: { ...fake.context(params), resource: "arbiter" },
+        invoke: async (ctx) => {
+          if (call.verb === "read") return await spec.read(ctx);
+          const { text, expectedTag } = call;
+          return await spec.replace({ text, ...given({ expectedTag }) }, ctx);
+        },
+        timeoutMs,
+        state,
+        ended: (result) => response("error" in result ? failure(result) : outcomeOf(call, result.answer)),
+      });
+    },
+  };
+}
+
+function failure({ error, late }: { readonly error: unknown; readonly late: boolean }): ArbiterOutcome {
+  return { outcome: late ? "timeout" : "error", reason: error instanceof Error ? error.message : String(error) };
+}
+
+function outcomeOf({ verb }: ArbiterCall, response: unknown): ArbiterOutcome {
+  if (verb === "read" && response === undefined) return { outcome: "absent" };
+  if (verb === "replace" && (response === "replaced" || response === "conflict")) return { outcome: response };
+  if (verb === "read" && typeof response === "object" && response !== null && "text" in response && "tag" in response)
+    return { outcome: "read", text: String(response.text), tag: String(response.tag) };
+  return { outcome: "error", reason: `The arbiter answered ${JSON.stringify(response)} to ${verb}.` };
+}
+
+/** Pending requests to a node's state machine: record replacements, vetoes and operator actions. */
+class PendingRequests {
+  readonly #queue: EventQueue;
+  readonly #waiting = new Map<string, (outcome: RequestOutcome) => void>();
+  #count = 0;
+
+  constructor(queue: EventQueue) {
+    this.#queue = queue;
+  }
+
+  /** Never resolves if the node dies first. */
+  send(node: SimulatedHost, input: (id: string) => NodeInput): Promise<RequestOutcome> {
+    this.#count += 1;
+    const id = `request-${this.#count}`;
+    return new Promise((resolve) => {
+      this.#waiting.set(id, resolve);
+      node.life?.input(input(id));
+    });
+  }
+
+  resolve(id: string, outcome: RequestOutcome): void {
+    const resolve = this.#waiting.get(id);
+    if (resolve === undefined) return;
+    this.#waiting.delete(id);
+    this.#queue.yield();
+    resolve(outcome);
+  }
+}
 
 export class ClusterHarness implements SimEnvironment {
   readonly queue = new EventQueue();

@@ -1,10 +1,14 @@
 // The web server of the console. docs/reference/web-security.md describes its guards.
 
-import { X509Certificate } from "node:crypto";
+import { createHash, X509Certificate } from "node:crypto";
+import { statSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import { hostname } from "node:os";
+import { gzipSync } from "node:zlib";
 import { getRequestListener } from "@hono/node-server";
-import { Hono } from "hono";
+import { type Handler, Hono } from "hono";
+import { accepts } from "hono/accepts";
+import { etag } from "hono/etag";
 import { asLines } from "../model/one-line.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
@@ -12,6 +16,7 @@ import { isLoopback, urlHost } from "../os/http/address.ts";
 import { openHttpServer, type TlsIdentity } from "../os/http/server.ts";
 import { processOutput } from "../os/terminal.ts";
 import { actionRoutes, demoRoutes } from "./actions/routes.ts";
+import { type AssetName, assetPath, pageHtml, readAsset } from "./assets.ts";
 import { ClusterTokens } from "./auth/cluster-tokens.ts";
 import { type ProxyOptions, requireOwnHost, requireOwnOrigin, securityHeaders } from "./auth/origin.ts";
 import { loginRoutes, requireSession } from "./auth/routes.ts";
@@ -26,7 +31,6 @@ import { eventStream } from "./feed/event-stream.ts";
 import { Feeds } from "./feed.ts";
 import { jsonBody } from "./json-body.ts";
 import { logRoutes } from "./log-routes.ts";
-import { pageRoutes } from "./page-routes.ts";
 import { traceRoutes } from "./trace-routes.ts";
 
 const MAX_BODY_BYTES = 1024 * 1024;
@@ -89,6 +93,40 @@ function apiRoutes({ demo }: WebOptions, closing: AbortSignal): Hono<ApiEnv> {
   api.route("/", actionRoutes(closing));
   if (demo !== undefined) api.route("/demo", demoRoutes(demo));
   return api;
+}
+
+/** Serves the page, its script and its style sheet. They are the same for everybody, and need no session. */
+function pageRoutes(): Hono {
+  // All URLs are relative, so that a proxy can serve the console below any path.
+  const page = pageHtml('<link rel="stylesheet" href="console.css">', '<script src="console.js"></script>');
+  return new Hono()
+    .get("/", (c) => c.html(page, 200, { "cache-control": "no-cache" }))
+    .get("/console.js", etag(), serveAsset("console.js", "text/javascript"))
+    .get("/console.css", etag(), serveAsset("console.css", "text/css"));
+}
+
+/**
+ * Compresses the file once for each build. Browsers revalidate it, so that an upgrade never leaves them an old script.
+ */
+function serveAsset(name: AssetName, type: string): Handler {
+  let cached: ReturnType<typeof load> | undefined;
+  return (c) => {
+    const { mtimeMs } = statSync(assetPath(name));
+    if (cached?.mtimeMs !== mtimeMs) cached = load(name, mtimeMs);
+    c.header("content-type", `${type}; charset=utf-8`);
+    c.header("cache-control", "no-cache");
+    c.header("vary", "accept-encoding");
+    c.header("etag", cached.tag);
+    if (accepts(c, { header: "Accept-Encoding", supports: ["gzip"], default: "identity" }) !== "gzip")
+      return c.body(cached.text);
+    return c.body(cached.gzipped, 200, { "content-encoding": "gzip" });
+  };
+}
+
+function load(name: AssetName, mtimeMs: number) {
+  const text = readAsset(name);
+  const tag = `W/"${createHash("sha256").update(text).digest("base64url")}"`;
+  return { mtimeMs, text, tag, gzipped: new Uint8Array(gzipSync(text)) };
 }
 
 /** @throws SystoleError `tls-required`, and those of `openHttpServer` */

@@ -2,7 +2,14 @@
 //
 // A lost carrier is no failure: the cluster decides whether another node is better (the meta attribute follow-carrier).
 
-import { AgentError, defineResourceAgent, isAgentError, type ResourceReport, type ResourceState } from "systole/sdk";
+import {
+  AgentError,
+  defineResourceAgent,
+  isAgentError,
+  type PreflightResult,
+  type ResourceReport,
+  type ResourceState,
+} from "systole/sdk";
 import { type Address, ofVersion, readAddresses } from "./addresses.ts";
 import { addVersion6, BURST, flagsOf } from "./announce.ts";
 import {
@@ -18,16 +25,25 @@ import {
 } from "./announcements.ts";
 import { announceVersion4 } from "./arping.ts";
 import { clusterLinksAmong, linkOfOtherNode, linkWarning, noteFloating } from "./cluster-link.ts";
+import { removeWithConnections } from "./connections.ts";
 import { duplicateWarning, forgetDuplicates, isProbeDue, lookForDuplicates, solicit } from "./duplicates.ts";
 import { readFingerprint } from "./fingerprint.ts";
-import { add, find, type Interface, readInterface } from "./interface.ts";
+import {
+  add,
+  find,
+  type Interface,
+  isSame,
+  type Present,
+  readInterface,
+  remove,
+  sysctl,
+  sysctlName,
+} from "./interface.ts";
 import { type Configured, type Ctx, onDevice, parameters, permissions } from "./manifest.ts";
-import { isRemovedByNetworkd, noteRestoration } from "./networkd.ts";
-import { preflight } from "./preflight.ts";
-import { removeAddresses } from "./removal.ts";
+import { startRelay } from "./relay.ts";
 import { releaseSource } from "./source.ts";
 import { keepSource, waitUntilUsable, withRoutes } from "./source-upkeep.ts";
-import { onlyDevice, rememberedDevices } from "./subnet.ts";
+import { candidateDevices, onlyDevice, rememberedDevices } from "./subnet.ts";
 
 /** State key: the parameter `address` at the last stop that left the node's own address in place (cluster-link.ts). */
 const SPARED_KEY = "spared";
@@ -136,6 +152,38 @@ async function isHolder(ctx: Configured, isReadBack: boolean): Promise<boolean> 
   return (await schedule.intervalMs()) > 0 && (await cluster.instances()).some((one) => one.node === node);
 }
 
+/** systemd-networkd removes an address once per restart. More frequent removals than this have another cause. */
+const RESTORATION_LIMIT = { count: 10, periodMs: 60_000 };
+/**
+ * Matches the state file of an interface that systemd-networkd manages, or has not classified yet. networkctl shows the
+ * same, but needs D-Bus.
+ */
+const MANAGED = /^ADMIN_STATE=(pending|initialized|configuring|configured|failed)$/m;
+/** By resource: when its addresses were added again. */
+const restorationsMs = new Map<string, readonly number[]>();
+
+function recentRestorationsMs(resource: string): readonly number[] {
+  return (restorationsMs.get(resource) ?? []).filter((atMs) => performance.now() - atMs < RESTORATION_LIMIT.periodMs);
+}
+
+/**
+ * Whether systemd-networkd is the likely reason why an address is missing on this interface. Whenever it configures an
+ * interface, as when an upgrade of systemd restarts it, it removes the addresses that are not in its own files. That is
+ * no failure of the node.
+ */
+async function isRemovedByNetworkd({ fs, resource }: Configured, { index }: Interface): Promise<boolean> {
+  if (recentRestorationsMs(resource).length >= RESTORATION_LIMIT.count) return false;
+
+  return MANAGED.test((await fs.readText(`/run/systemd/netif/links/${index}`)) ?? "");
+}
+
+function noteRestoration({ log, params, resource }: Configured, device: string): void {
+  restorationsMs.set(resource, [...recentRestorationsMs(resource), performance.now()]);
+  log.warn(
+    `${params.address} was removed from ${device}, and has been added again. systemd-networkd manages that interface, and removes virtual IPs when it restarts. To prevent that, set KeepConfiguration=static in the section [Network] of the interface's .network file.`,
+  );
+}
+
 /**
  * Reads the interface, after adding again what systemd-networkd has removed. Reporting that as a failure would restart
  * the dependent resources.
@@ -238,6 +286,37 @@ async function addAddresses(ctx: Ctx, found: Interface, addresses: readonly Addr
   ]);
 }
 
+/**
+ * Removes the addresses with the prefix lengths that they have on the interface, whatever is configured. With the first
+ * IPv4 address of a network, the kernel removes all later ones of that network unless `promote_secondaries` is set.
+ * Those must stay: they may belong to other resources or to the node.
+ */
+async function removeAddresses(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
+  const { run, log } = ctx;
+  const { device, keepConnections, relayConnections } = ctx.params;
+  const isOwn = (present: Present): boolean => addresses.some((address) => isSame(present, address));
+  // The kernel lists an address before those that depend on it.
+  const ownAddresses = found.addresses.filter(isOwn).reverse();
+  const hasPrimary = ownAddresses.some(({ local, secondary }) => !local.includes(":") && !secondary);
+  // The setting stays: another resource may be stopping at the same time.
+  const problem = hasPrimary ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
+
+  if (relayConnections && found.hasNeighbours && found.carrier)
+    for (const present of ownAddresses) if (!present.local.includes(":")) await startRelay(ctx, present);
+
+  for (const present of ownAddresses)
+    await (keepConnections ? remove(run, present, device) : removeWithConnections(ctx, present));
+  if (problem === undefined) return;
+
+  // `promote_secondaries` could not be set, so restore what the kernel has removed with them.
+  const left = (await readInterface(run, device))?.addresses ?? [];
+  const lost = found.addresses.filter((one) => one.secondary && !isOwn(one) && !left.some((kept) => isSame(kept, one)));
+  for (const present of lost) {
+    log.warn(`The kernel removed ${present.local} from ${device} too, so it is added again: ${problem}.`);
+    await add(run, present, device);
+  }
+}
+
 /** Removes the addresses from the routes and the interface. */
 async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, state } = ctx;
@@ -249,6 +328,33 @@ async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly 
   const floating = addresses.filter((address) => !links.includes(address));
   if (params.source) await releaseSource(ctx, found, floating);
   await removeAddresses(ctx, found, floating);
+}
+
+async function interfaceProblem({ run }: Configured, device: string): Promise<string | undefined> {
+  const found = await readInterface(run, device);
+  if (found === undefined) return `There is no interface ${device}. Correct the parameter device, or leave it out.`;
+  if (!found.up) return `Interface ${device} is down: \`ip link set ${device} up\`, or repair its link.`;
+  return found.carrier ? undefined : `${device} has no carrier. Check its cable and switch.`;
+}
+
+/** Checks whether the addresses could be added on this node, and whether clients would then reach them. */
+async function preflight(ctx: Configured): Promise<PreflightResult> {
+  const { params, run } = ctx;
+  const addresses = readAddresses(params.address, params.prefix);
+  const refusal = await linkOfOtherNode(ctx, addresses);
+  if (refusal !== undefined) return { notReady: refusal, cause: "local" };
+
+  let candidates: readonly string[] = [];
+  try {
+    candidates = params.device === undefined ? await candidateDevices(run, addresses) : [params.device];
+    const device = onlyDevice(candidates, params.address);
+    const problem = await interfaceProblem(ctx, device);
+    return problem === undefined ? "ready" : { notReady: problem, cause: "interface" };
+  } catch (error) {
+    if (!isAgentError(error) || error.code !== "arguments") throw error;
+    // Another virtual IP may bring the subnet.
+    return { notReady: error.message, cause: candidates.length === 0 ? "address" : "interface" };
+  }
 }
 
 export default defineResourceAgent({

@@ -4,11 +4,11 @@
 // "The record" is the cluster's record of the last primary; docs/internals/replication.md explains it. The "high-water
 // mark" is a position that this node's data is known to have reached. Data behind it is not elected.
 
-import type { ResourceReport } from "systole/sdk";
+import { matchesSchema, parseJson, type ResourceReport, type Static, Type } from "systole/sdk";
 import { recordContact } from "../shared/replication/contact.ts";
 import { SCORES } from "../shared/replication/election.ts";
 import { reportFollower } from "../shared/replication/follower.ts";
-import type { Peer } from "../shared/replication/peers.ts";
+import { type Peer, readPeers } from "../shared/replication/peers.ts";
 import { hasRegressed, provenanceOf, recordHighWater } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import { followBacklog } from "./archive/backlog.ts";
@@ -21,12 +21,11 @@ import { readControl } from "./files.ts";
 import { conditionOf, scanIfDue } from "./health/condition.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import { canLowerLimits, raisedLimitsProblem } from "./limits.ts";
-import { checkLogins, loginProblem } from "./logins.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Reading, readIfReady, replayedPosition, replayLagBytes } from "./reading.ts";
 import { repair, repairUnready } from "./repair.ts";
 import { unblockReplay } from "./replay.ts";
-import { sql } from "./session.ts";
+import { connectionTo, PING, ping, replicationLoginError, sql } from "./session.ts";
 import { reconfigure } from "./settings.ts";
 import { DROP_SLOTS, dropSlotsSql } from "./slots.ts";
 import { bringUp } from "./startup.ts";
@@ -69,6 +68,51 @@ async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary
   const upstream = (await sql(ctx, query, primary.node).catch(() => "")).split("\n");
   const superseded = own.filter((name) => upstream.includes(name));
   if (superseded.length > 0) await sql(ctx, dropSlotsSql(superseded));
+}
+
+const LOGINS = "logins";
+const CHECK_INTERVAL_MS = 60_000;
+/** The interval after a refusal. It is shorter, so that a repair shows soon. */
+const RETRY_INTERVAL_MS = 5_000;
+
+const Logins = Type.Object({
+  checkedMs: Type.Number(),
+  /** The nodes that accept connections, but refuse this node's login. */
+  refusedBy: Type.Array(Type.String()),
+  reason: Type.String(),
+});
+type Logins = Static<typeof Logins>;
+
+async function refusal(ctx: Ctx, node: string): Promise<{ node: string; reason: string }[]> {
+  if ((await ping(ctx, `${connectionTo(ctx, node)} dbname=postgres`)) !== PING.accepting) return [];
+  const reason = await replicationLoginError(ctx, node);
+  return reason === undefined ? [] : [{ node, reason }];
+}
+
+/**
+ * Checks that a standby could log in to every other node. A running stream survives a change of the password or of
+ * pg_hba.conf, so otherwise only the next failover would reveal a refused login. The result of the last check, which is
+ * repeated when it is due.
+ */
+async function checkLogins(ctx: Ctx): Promise<Logins> {
+  const last = parseJson(await ctx.state.get(LOGINS));
+  if (matchesSchema(Logins, last)) {
+    const intervalMs = last.refusedBy.length === 0 ? CHECK_INTERVAL_MS : RETRY_INTERVAL_MS;
+    if (Math.abs(Date.now() - last.checkedMs) < intervalMs) return last;
+  }
+
+  const online = (await ctx.cluster.nodes()).filter((node) => node.online).map(({ name }) => name);
+  const peers = (await readPeers(ctx)).filter(({ node }) => online.includes(node));
+  const refusals = (await Promise.all(peers.map(({ node }) => refusal(ctx, node)))).flat();
+  const refusedBy = refusals.map(({ node }) => node);
+  const logins = { checkedMs: Date.now(), refusedBy, reason: refusals[0]?.reason ?? "" };
+  await ctx.state.set(LOGINS, JSON.stringify(logins), { lazy: true });
+  return logins;
+}
+
+function loginProblem({ refusedBy, reason }: Logins): string | undefined {
+  if (refusedBy.length === 0) return undefined;
+  return `It cannot log in to ${refusedBy.join(", ")}, so replication would stop at the next failover. Check listen_addresses, .pgpass and pg_hba.conf: ${reason}`;
 }
 
 async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean) {

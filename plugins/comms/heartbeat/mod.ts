@@ -2,7 +2,6 @@
 // that the daemons ignore. Systole's kernel retransmits lost ones.
 
 import { defineTransport, Type } from "systole/sdk";
-import { createAlarm } from "./alarm.ts";
 import { createBudget } from "./budget.ts";
 import { BINARY, text } from "./codec.ts";
 import { readDatagram, writeDatagram } from "./datagram.ts";
@@ -19,6 +18,29 @@ const SYSTOLE_TYPE = "NS_systole";
 /** Rate limits per second: decompressed bytes and response datagrams. Each costs about 40 ms of CPU time. */
 const UNPACKED_BYTES = 4 * 1024 * 1024;
 const RESPONSE_DATAGRAMS = 4_000;
+
+/**
+ * Deadline timer on top of `ctx.sleep`. An earlier deadline starts a new sleep, and the old one is then ignored. The
+ * returned function sets the alarm to no later than `dueMs`.
+ */
+function createAlarm(
+  sleep: (ms: number) => Promise<void>,
+  nowMs: () => number,
+  wake: () => void,
+): (dueMs: number) => void {
+  let setToMs = Number.POSITIVE_INFINITY;
+  return (dueMs) => {
+    if (dueMs >= setToMs) return;
+    setToMs = dueMs;
+    const ring = (): void => {
+      if (setToMs !== dueMs) return;
+      setToMs = Number.POSITIVE_INFINITY;
+      wake();
+    };
+    // It rejects when the node stops.
+    sleep(Math.max(1, dueMs - nowMs())).then(ring, () => undefined);
+  };
+}
 
 export default defineTransport({
   name: "heartbeat",

@@ -13,17 +13,19 @@ import { invalidData, SystoleError } from "../../os/errors.ts";
 import { lockStateDirectory } from "../../os/state-directory.ts";
 import { runOperation } from "../../plugin-host/agent-operations.ts";
 import { bundledFiles, type PluginSource } from "../../plugin-host/describing.ts";
-import type { Manifest } from "../../plugin-host/manifests.ts";
-import { missingParameters, readParameters } from "../../plugin-host/manifests.ts";
+import { type Manifest, missingParameters, readParameters } from "../../plugin-host/manifests.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
-import type { Debugging } from "../../plugin-host/sandboxing.ts";
-import { describeInSandbox, openStandaloneAgent, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
+import {
+  type Debugging,
+  describeInSandbox,
+  openStandaloneAgent,
+  type StandaloneAgent,
+} from "../../plugin-host/sandboxing.ts";
 import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.ts";
 import { type ExitStatus, exitStatusOf } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/operation.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../plugin-file.ts";
-import { withoutTimeouts } from "./debugger.ts";
 import { runDevice } from "./device.ts";
 import { notificationMeta } from "./notification.ts";
 import type { RunIo, Trace } from "./run-io.ts";
@@ -112,6 +114,25 @@ interface AgentRun extends Pick<AgentDeps, "cluster" | "report"> {
   readonly resource: string;
   readonly parameters: Readonly<Record<string, string>>;
   readonly flags: RunFlags;
+}
+
+type Perform = (call: AgentCall) => Promise<AgentOutcome>;
+
+/**
+ * For `--inspect`, so that a call can wait at a breakpoint. Wraps `perform` so that calls have no timeout, and returns
+ * a clock that stands still during them.
+ */
+function withoutTimeouts(perform: Perform): { readonly perform: Perform; readonly nowMs: () => number } {
+  let inCallsMs = 0;
+  return {
+    async perform(call) {
+      const beganMs = nowMs();
+      const outcome = await perform({ ...call, timeoutMs: Number.POSITIVE_INFINITY });
+      inCallsMs += nowMs() - beganMs;
+      return outcome;
+    },
+    nowMs: () => nowMs() - inCallsMs,
+  };
 }
 
 async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<number> {

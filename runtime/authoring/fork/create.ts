@@ -1,16 +1,15 @@
 // `systole new KIND NAME --from systole:BUNDLED`: creates a project from the source of a bundled plugin.
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { isPluginKind, PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { isPluginKind, KINDS, PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { writeProject } from "../new.ts";
 import { RELEASE_ROOT } from "../project/release.ts";
 import { bundledNames } from "../project/templates.ts";
-import { forkedSources } from "./sources.ts";
 import { type Fork, notesOf, noticeText, readmeText, testText } from "./texts.ts";
 
 /** Also as the configuration spells it: `ocf:systole:nginx`. */
@@ -45,6 +44,36 @@ function checkNameIsFree({ kind, name }: Fork): void {
     "request-invalid",
     `Systole already includes the ${kind} ${name}, and no plugin can replace it. Choose another name, such as my-${name}.`,
   );
+}
+
+/** Matches the path of a relative import. Unlike a bundler, it also finds imports of types. */
+const RELATIVE_IMPORT = /(?<=^(?:import|export|\}).*[ (]")\.\.?\/[^"]+\.ts(?=";$)/gm;
+
+/** The start of a plugin's definition. The name alone would not do: it may also be the name of a program. */
+const definitionOf = (name: string): string => `({\n  name: "${name}",`;
+
+/**
+ * The entry file as `name`.ts, and the modules that it imports, by their paths in the project. The modules keep their
+ * text and their place below plugins/KIND.
+ */
+function forkedSources(kind: PluginKind, original: string, name: string): Map<string, string> {
+  const directory = join(RELEASE_ROOT, "plugins", KINDS[kind].folder);
+  const entry = existsSync(join(directory, `${original}.ts`)) ? `${original}.ts` : `${original}/mod.ts`;
+  const read = (path: string): string => readFileSync(join(directory, path), "utf8");
+
+  const entryText = read(entry)
+    .replace(definitionOf(original), definitionOf(name))
+    .replace(RELATIVE_IMPORT, (specifier) => `./${join(dirname(entry), specifier)}`);
+
+  const sources = new Map([[`${name}.ts`, entryText]]);
+  // The iteration includes the modules that it adds.
+  for (const [importer, text] of sources) {
+    for (const [specifier] of text.matchAll(RELATIVE_IMPORT)) {
+      const path = join(dirname(importer), specifier);
+      if (!sources.has(path)) sources.set(path, read(path));
+    }
+  }
+  return sources;
 }
 
 /**

@@ -8,20 +8,25 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
-import { nodeState } from "../../model/cib/status-section.ts";
-import { isLastOperation } from "../../model/history/entries.ts";
+import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
+import { FENCE_WAITS, fenceObstacleIn, hasRestartFault, isHeldByMaintenance } from "../../model/fencing/waits.ts";
+import { historiesOf, isLastOperation } from "../../model/history/entries.ts";
 import { parseScore } from "../../model/values/score.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { refused } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import { attributeEdit } from "../../services/attributes/edits.ts";
+import { stopRetryEdits } from "../../services/controller/fencing/stop-retries.ts";
 import { type Uncertain, uncertainFacts } from "../../services/controller/maintenance/resumed.ts";
 import { historyPath } from "../../services/controller/status/history.ts";
+import { UNCLEAN } from "../../services/controller/status/node-states.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { currentDigests, readCluster } from "../../services/scheduler/read.ts";
-import { releasedWaitEdits } from "./released-waits.ts";
 
 /** Three times the default timeout of a monitor. */
 const PROBE_TIMEOUT_MS = 60_000;
@@ -44,6 +49,32 @@ export interface Findings {
 interface Probed extends Uncertain {
   /** An OCF exit code. */
   readonly result: number;
+}
+
+/**
+ * Anticipates what the coordinator does about the fences that have waited for the end of a maintenance
+ * (services/controller/fencing/admission.ts), so that a preview shows it. A node with a fault of its restart becomes
+ * unclean, and the others wait for their turn. Without such a node, the failed stops are tried again.
+ */
+function releasedWaitEdits(after: Element): CibEdit[] {
+  const configuration = configurationAt(after, momentNow());
+  const released = nodeStates(after).filter(
+    (state) => fenceObstacleIn(state) === "maintenance" && !isHeldByMaintenance(after, configuration, idOf(state)),
+  );
+
+  // The coordinator goes last.
+  const due = released.filter((state) => hasRestartFault(state, Date.now()));
+  const first = due.find((state) => idOf(state) !== after.attributes["dc-uuid"]) ?? due[0];
+  if (first !== undefined) return [stateEdit(first, { [FENCE_WAITS]: null, ...UNCLEAN })];
+
+  return released.flatMap((state) => [
+    ...historiesOf(state).flatMap((history) => stopRetryEdits(idOf(state), history, Number.POSITIVE_INFINITY)),
+    stateEdit(state, { [FENCE_WAITS]: null }),
+  ]);
+}
+
+function stateEdit(state: Element, attributes: Record<string, string | null>): CibEdit {
+  return { edit: "set", path: nodeStatePath(idOf(state)), attributes };
 }
 
 /** `after`: the CIB after the change. `resumed`: the result of `resumedScope`. */

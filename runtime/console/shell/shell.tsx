@@ -2,18 +2,40 @@
 
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { ActionDialog } from "../actions/dialog.tsx";
+import { logOut } from "../data/http.ts";
 import { href, route } from "../data/route.ts";
-import { freshness, snapshot } from "../data/state.ts";
+import { freshness, session, snapshot } from "../data/state.ts";
 import { chooseTimeZone, offsetText, timeZone } from "../data/time-zone.ts";
 import { namedChoices, Options } from "../ui/controls.tsx";
 import { Time } from "../ui/format.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Badge, Callout, Loading } from "../ui/status.tsx";
-import { Account } from "./account.tsx";
 import { Banners } from "./banners.tsx";
 import { CurrentView, SECTIONS } from "./sections.tsx";
 import { ThemeButton } from "./theme.tsx";
+
 import "./shell.css";
+
+import "./account.css";
+
+/** Shows who is logged in, and logs out. */
+function Account() {
+  const [failed, setFailed] = useState(false);
+  const viewer = session.value?.viewer;
+  if (viewer === undefined) return null;
+  return (
+    <div class="account">
+      <p>
+        <strong title={viewer.name}>{viewer.name}</strong>
+        <span class="muted">{viewer.role === "reader" ? "Read-only" : "Administrator"}</span>
+      </p>
+      <button type="button" class="small" onClick={() => logOut().catch(() => setFailed(true))}>
+        Log out
+      </button>
+      {failed && <span role="alert">Not logged out: the server did not respond.</span>}
+    </div>
+  );
+}
 
 export function Shell() {
   const main = useRef<HTMLElement>(null);

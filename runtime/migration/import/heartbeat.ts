@@ -1,11 +1,10 @@
 // Converts an ha.cf to a node configuration.
 
 import { given } from "../../kernel/objects.ts";
-import { type Imported, type ImportNote, taken } from "./findings.ts";
+import { changed, type Imported, type ImportNote, stays, taken, unsupported } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
-import { type HeartbeatSettings, heartbeatFindings, isOff } from "./heartbeat-keys.ts";
+import { type HeartbeatSettings, heartbeatFindings, isOff, type Rule } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
-import { AS_MEMBER, KEPT, missingLinks, missingManager } from "./heartbeat-transport.ts";
 import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName } from "./node-file.ts";
@@ -42,6 +41,50 @@ function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatS
       ? [{ text: "deadtime", ...taken(`"detectionTimeoutMs" is ${detectionMs}, as in Heartbeat.`) }]
       : []),
   ];
+}
+
+/** The verdict for a directive that the transport reads from ha.cf itself. */
+const READ = stays("Systole reads this from ha.cf.");
+const UNSUPPORTED_MEDIUM = unsupported(
+  "The nodes of Systole do not use this. They need another line that both can use.",
+);
+
+/**
+ * The rules that replace the usual ones with `--transport heartbeat`, where Systole nodes join a running Heartbeat
+ * cluster.
+ */
+const KEPT: Readonly<Record<string, Rule>> = {
+  node: changed('These are names in "nodes". Remove those that keep running Heartbeat: only nodes of Systole vote.'),
+  ucast: READ,
+  bcast: READ,
+  mcast: READ,
+  udpport: READ,
+  ucast6: UNSUPPORTED_MEDIUM,
+  mcast6: UNSUPPORTED_MEDIUM,
+  serial: UNSUPPORTED_MEDIUM,
+  autojoin: READ,
+  compression: ([program = ""]) =>
+    program === "bz2" ? unsupported('Write "compression zlib" into ha.cf on all machines.') : READ,
+};
+
+/** The last step in the report. */
+const AS_MEMBER =
+  "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/topics/backends.md has all steps.";
+
+/** The gap of a file that leaves the services to Heartbeat itself. `manager` is the value of `crm` or `pacemaker`. */
+function missingManager(manager: string | undefined): readonly string[] {
+  if (manager !== undefined && !isOff(manager)) return [];
+  return [
+    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/topics/migrate.md.',
+  ];
+}
+
+/**
+ * The gap if a network lacks addresses. With this transport each network in ha.cf is a link, so none may be omitted.
+ */
+function missingLinks({ droppedLinks }: HeartbeatSettings): readonly string[] {
+  if (droppedLinks === 0) return [];
+  return ["Each network in the file needs an address of each node. Give them in the same order: --address NAME=IP,IP"];
 }
 
 export async function importHeartbeat(text: string, request: ImportRequest, local: LocalHost): Promise<Imported> {

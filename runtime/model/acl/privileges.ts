@@ -2,28 +2,28 @@
 // Pacemaker's ACLs do not describe.
 
 import { applyEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
-import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
 import { elementAt, formatPath } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { implicitResource } from "../cib/implicit-resources.ts";
 import { baseId } from "../cib/resources.ts";
 import { mapChildren } from "../cib/sections.ts";
+import { modeEndEdits } from "../edits/cluster.ts";
 import { metaTarget } from "../edits/meta.ts";
 import { readOption, setOption } from "../edits/options.ts";
 import { resourcePlaces } from "../edits/plan.ts";
 import { restartedResource } from "../edits/restart.ts";
-import { describeSetting } from "../records/lifetimes.ts";
+import { describeSetting, type Lifetime, lifetimesIn, type Setting } from "../records/lifetimes.ts";
+import { BLOT } from "../secrets.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import { withHiddenParts } from "./hidden.ts";
-import { deniedLifetime } from "./lifetimes.ts";
 import { markedPartial } from "./partial.ts";
 import { spreadsOption } from "./privileged-options.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
 import { spreadsSecretReference } from "./secret-references.ts";
-import { withSecrets } from "./secrets.ts";
-import { type Denial, deniedWrite } from "./writes.ts";
+import { type Denial, deniedWrite, siblingKeys } from "./writes.ts";
 
 /** The elements of the configuration that also occur in the status. */
 const ALSO_IN_STATUS: readonly string[] = ["instance_attributes", "nvpair"];
@@ -32,6 +32,65 @@ const NAMED_IN_TEXTS = /^(primitive|group|clone|master|bundle|template|tag|alert
 
 /** `denied` completes "USER may not …". */
 export type Judgement = { readonly edits: readonly CibEdit[] } | { readonly denied: string };
+
+/**
+ * The first mode whose lifetime the change touches, and that the rules do not allow to end. The coordinator ends a
+ * standby or a maintenance with its own rights, so a user who adds, changes or removes a lifetime needs the right to
+ * end that mode directly.
+ */
+function deniedLifetime(before: Element, after: Element, rules: readonly Rule[]): Setting | undefined {
+  const [old, wanted] = [lifetimesIn(before), lifetimesIn(after)];
+  return [...missingIn(old, wanted), ...missingIn(wanted, old)].find((setting) => !mayEnd(after, setting, rules));
+}
+
+function missingIn(others: readonly Lifetime[], lifetimes: readonly Lifetime[]): Lifetime[] {
+  const keyOf = ({ path: _, ...lifetime }: Lifetime): string => JSON.stringify(lifetime);
+  const keys = new Set(others.map(keyOf));
+  return lifetimes.filter((lifetime) => !keys.has(keyOf(lifetime)));
+}
+
+function mayEnd(cib: Element, setting: Setting, rules: readonly Rule[]): boolean {
+  const end = modeEndEdits(cib, setting);
+  // The change removes the node.
+  if ("refused" in end) return true;
+
+  const ended = applyEdits(cib, end.edits);
+  return ended.ok && deniedWrite(cib, ended.cib, rules) === undefined;
+}
+
+/**
+ * Returns `wanted` with the real secrets. `wanted` is a changed copy of `shown`, which is `real` redacted. Undefined if
+ * `wanted` changes or adds an element with a placeholder.
+ */
+function withSecrets(real: Element, shown: Element, wanted: Element): Element | undefined {
+  if (sameElement(shown, wanted)) return real;
+  const isUnchanged = sameAttributes(shown, wanted);
+  if (!isUnchanged && hasPlaceholder({ ...wanted, children: [] })) return undefined;
+
+  const reals = childrenByKey(real);
+  const showns = childrenByKey(shown);
+  const children: Element[] = [];
+  for (const [key, child] of childrenByKey(wanted)) {
+    const before = reals.get(key);
+    const redacted = showns.get(key);
+    const restored = before && redacted ? withSecrets(before, redacted, child) : child;
+    if (restored === undefined || (redacted === undefined && hasPlaceholder(child))) return undefined;
+    children.push(restored);
+  }
+
+  // The redaction leaves some elements out. They keep their positions.
+  for (const [at, [key, child]] of [...reals].entries()) if (!showns.has(key)) children.splice(at, 0, child);
+  return { name: wanted.name, attributes: isUnchanged ? real.attributes : wanted.attributes, children };
+}
+
+function childrenByKey({ children }: Element): Map<string, Element> {
+  const keys = siblingKeys(children);
+  return new Map(children.map((child, at) => [keys[at] ?? "", child]));
+}
+
+function hasPlaceholder({ attributes, children }: Element): boolean {
+  return attributes["value"]?.includes(BLOT) === true || children.some(hasPlaceholder);
+}
 
 export class Privileges {
   readonly cib: Element;

@@ -1,21 +1,30 @@
 // `resource group`, `ungroup`, `clone`, `promotable`, `unclone`: restructure existing resources.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  withAttributes,
+  withChildren,
+} from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { isClone } from "../cib/resources.ts";
-import { RESOURCES } from "../cib/sections.ts";
+import { mapChildren, RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
-import { isTrue } from "../values/text.ts";
+import { parseIntervalMs } from "../values/duration.ts";
+import { isPromotedRole, isTrue, isUnpromotedRole } from "../values/text.ts";
 import { plural } from "../values/wording.ts";
+import { adviceOf, advisedId } from "./advised-timeouts.ts";
 import { type GroupPlace, joinGroup } from "./create.ts";
 import { metaTarget } from "./meta.ts";
-import { withoutMonitorRoles, withPromotedMonitor } from "./monitor-roles.ts";
 import { pairSet, refusedId } from "./new-elements.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import {
   type EditResult,
   findResource,
+  type IdMaker,
   idMaker,
   plan,
   type Refused,
@@ -97,6 +106,48 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
   const path = isEmptied && !isWhole ? place.path.slice(0, -1) : place.path;
   const summary = isEmptied ? `The group "${name}" is dissolved.` : `"${id}" is no longer in the group "${name}".`;
   return plan([{ edit: "delete", path }, ...puts, ...renames], summary);
+}
+
+const isPromoted = ({ attributes }: Element): boolean => isPromotedRole(attributes["role"]);
+const isUnpromoted = ({ attributes }: Element): boolean => isUnpromotedRole(attributes["role"]);
+const isMonitor = ({ attributes }: Element): boolean => attributes["name"] === "monitor";
+
+/** Adds a monitor for the promoted role, which a monitor without a role does not cover. */
+function withPromotedMonitor(primitive: Element, fresh: IdMaker): Element {
+  return withOperations(primitive, (operations) => {
+    const monitors = operations.filter(isMonitor);
+    const [first] = monitors;
+    if (first === undefined || monitors.some(isPromoted)) return operations;
+    const longest = Math.max(...monitors.map(({ attributes }) => parseIntervalMs(attributes["interval"])));
+    // Two monitors of one resource cannot have the same interval.
+    const interval = `${longest / 1_000 + 1}s`;
+    const id = fresh(advisedId(`${primitive.attributes["id"]}-monitor-promoted`, adviceOf(first)));
+    return [...operations, withChildren(withAttributes(first, { id, interval, role: "Promoted" }), [])];
+  });
+}
+
+/**
+ * Removes the monitor of the promoted role, unless there is no other monitor, and the roles of the remaining
+ * operations. A monitor for another role never runs.
+ */
+function withoutMonitorRoles(primitive: Element): Element {
+  return withOperations(primitive, (operations) => {
+    const monitors = operations.filter(isMonitor);
+    const kept = monitors.filter((monitor) => !isPromoted(monitor));
+    const plain = kept.length === 0 ? monitors : kept;
+    return operations
+      .filter((operation) => !isMonitor(operation) || plain.includes(operation))
+      .map((operation) =>
+        isPromoted(operation) || isUnpromoted(operation) ? withAttributes(operation, { role: undefined }) : operation,
+      );
+  });
+}
+
+function withOperations(primitive: Element, change: (operations: readonly Element[]) => readonly Element[]): Element {
+  const section = childNamed(primitive, "operations");
+  if (section === undefined) return primitive;
+  const next = withChildren(section, change(childrenNamed(section, "op")));
+  return mapChildren(primitive, (child) => (child === section ? next : child));
 }
 
 export function cloneEdits(cib: Element, id: string, promotable: boolean, needed: CloneMeta = {}): EditResult {

@@ -5,7 +5,14 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
-import { type ConfiguredResource, hasParameterRules, readParameters, readResource } from "../../model/cib/resources.ts";
+import {
+  type ConfiguredResource,
+  hasParameterRules,
+  isClone,
+  isResource,
+  readParameters,
+  readResource,
+} from "../../model/cib/resources.ts";
 import { setOption } from "../../model/edits/options.ts";
 import { idMaker, type ResourcePlace, resourcePlaces, stepTo } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
@@ -13,7 +20,6 @@ import { momentNow } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
 import { parentElement, textElement } from "../output.ts";
 import { failure, type Handler, type ResourceCall, type Step } from "./call.ts";
-import { ownersOf, withClone } from "./owners.ts";
 
 type SetKind = "instance_attributes" | "meta_attributes" | "utilization";
 
@@ -74,9 +80,45 @@ function onlyPair(place: ResourcePlace, selector: Selector) {
   throw failure("multiple", `'${selector.name}' is set more than once: ${ids}. Choose one with --nvpair.`);
 }
 
+interface Owners {
+  readonly places: readonly ResourcePlace[];
+  /** Tells the operator that the change goes to another resource than the named one. */
+  readonly notes: readonly string[];
+}
+
+/** The resource, and the clone whose content it is. */
+function withClone(cib: Element, place: ResourcePlace): ResourcePlace[] {
+  return [place, ...placesOf(cib, place.parents.slice(-1).filter(isClone))];
+}
+
+function placesOf(cib: Element, resources: readonly Element[]): ResourcePlace[] {
+  const places = resourcePlaces(cib);
+  return resources.flatMap((resource) => places.get(idOf(resource)) ?? []);
+}
+
+/**
+ * The resources on which to change a meta attribute of `place`. Members that have a value are changed, because it
+ * overrides that of their group or clone. A clone and its content count as one service, and a new value goes to the
+ * clone.
+ */
+function ownersOf(cib: Element, place: ResourcePlace, hasValue: (place: ResourcePlace) => boolean): Owners {
+  const { element, parents } = place;
+  const holders = placesOf(cib, element.children.filter(isResource)).filter(hasValue);
+  const parent = parents.at(-1);
+
+  if (isClone(element) && holders.length > 0) {
+    const notes = holders.map((holder) => `Using '${idOf(holder.element)}', whose value overrides that of its clone.`);
+    return { places: holders, notes };
+  }
+  if (parent !== undefined && isClone(parent) && !hasValue(place)) {
+    return { places: placesOf(cib, [parent]), notes: [`Using '${idOf(parent)}', the clone of '${idOf(element)}'.`] };
+  }
+  return { places: [...holders, place], notes: [] };
+}
+
 /**
  * Applies `step`, in one change, to the named resource and to `others`. Without --force, a meta attribute is changed
- * where it takes effect, which may be the resource's clone or members (owners.ts).
+ * where it takes effect, which may be the resource's clone or members (`ownersOf`).
  */
 function changeOwners(
   call: ResourceCall,

@@ -3,20 +3,25 @@
 //
 // Like a preflight, the search bypasses the executor and the start records, so a copy is neither adopted nor stopped.
 
+import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import { isAgentError } from "../../../sdk/errors.ts";
 import { parseMonitorResult } from "../../../sdk/monitor-result.ts";
 import { given } from "../../kernel/objects.ts";
+import { unitOf } from "../../model/agent-names.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import { MAX_STRAY_REASON_CHARACTERS, type StrayFinding } from "../../model/records/preflight/strays.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
-import { ownFacts } from "../../os/files/resource-files.ts";
+import { mountTable } from "../../os/files/mounts.ts";
+import { fileCall, ownFacts } from "../../os/files/resource-files.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
 import { readingOf } from "../../services/start-records/readings.ts";
+import { agentName } from "../../services/start-records/records.ts";
 import { tracelessContext } from "../capabilities/read-only.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import type { ScriptAgents } from "../classes/script-agents.ts";
@@ -26,7 +31,6 @@ import type { StrayCall } from "../types.ts";
 import type { CheckCalls } from "./checks.ts";
 import { createInstance, type InstanceDeps } from "./instance.ts";
 import type { AgentSource } from "./plugin-agents.ts";
-import { signOfService } from "./stray-signs.ts";
 
 /** The default timeout, the same as for an operation. */
 const TIMEOUT_MS = 20_000;
@@ -53,10 +57,47 @@ function isUnit({ class: name }: StrayCall["resource"]): boolean {
   return name === "systemd" || (name === "service" && ownFacts(SYSTEM_PATHS.runtimeDirectory) !== undefined);
 }
 
+/** systemd keeps a link in this directory for each service that runs. */
+const INVOCATIONS = "/run/systemd/units";
+const MAX_UNITS = 65_536;
+const UNIT_DIRECTORIES = ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system"];
+
+const isLink = (path: string) => fileCall("readlink", path).then(Boolean, () => false);
+
+async function signOfUnit(unit: string): Promise<boolean | undefined> {
+  const links = await fileCall("list", INVOCATIONS, MAX_UNITS).catch(() => undefined);
+  // The parts of a service are usually named after its unit, such as postfix@-.service.
+  const stem = `invocation:${unit.slice(0, unit.lastIndexOf("."))}`;
+  if (links?.some(({ name }) => [".", "@", "-"].some((next) => name.startsWith(stem + next)))) return true;
+  if (!unit.endsWith(".service") || links === undefined) return undefined;
+
+  // The link has the unit's main name, so its absence proves nothing if this name is an alias.
+  const aliases = await Promise.all(UNIT_DIRECTORIES.map((directory) => isLink(join(directory, unit))));
+  return aliases.includes(true) ? undefined : false;
+}
+
+/**
+ * Whether there is a cheap sign of the service of a plugin or a unit, such as an active unit or a mount. Undefined if
+ * there is no sign either way. The sign decides only whether the agent is asked, never the result.
+ */
+async function signOfService({ resource, parameters }: StrayCall): Promise<boolean | undefined> {
+  const { unitParameter = "", mountParameter = "", diskParameter = "" } = BUNDLED_TRAITS[agentName(resource)] ?? {};
+  // A plugin names its unit in a parameter. For a system service, the type is the unit.
+  const unit = isNative(resource) ? parameters[unitParameter] : resource.type;
+  if (unit !== undefined) return await signOfUnit(unitOf(unit));
+
+  const [directory, device] = [parameters[mountParameter], parameters[diskParameter]];
+  if (directory === undefined) return undefined;
+  const isMounted = mountTable().some(
+    ({ point, source }) => point === directory || (source === device && /^\//.test(source)),
+  );
+  return isMounted || undefined;
+}
+
 /**
  * Whether this round of the search asks for the resource. A script is asked only in the scope "scripts", because its
  * monitor may write. Plugins and units are always asked, except in a "light" round, which avoids starting processes.
- * There a cheap sign of the service decides (stray-signs.ts). If there is none either way, an agent is asked unless its
+ * There a cheap sign of the service decides. If there is none either way, an agent is asked unless its
  * process would have to be started.
  */
 async function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): Promise<boolean> {

@@ -3,7 +3,7 @@
 
 import { renamesOf } from "../../../sdk/parameters.ts";
 import type { AgentMetadata } from "../../formats/agent-metadata.ts";
-import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { agentOf, readResource } from "../../model/cib/resources.ts";
@@ -26,7 +26,6 @@ import type { OcfName } from "../classes/installed-ocf-agents.ts";
 import { REMOTE_METADATA } from "../classes/remote-agent.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterProblem } from "./agent-schema.ts";
-import { checkBundle } from "./bundle-check.ts";
 import { checkDeprecations } from "./deprecation-check.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
@@ -51,6 +50,38 @@ export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
 const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
 /** The operations of promotion and migration. */
 const OPTIONAL_OPERATIONS = ["promote", "demote", "migrate_to", "migrate_from"];
+
+const OTHER_ENGINES = { docker: "Docker", rkt: "rkt" };
+
+/**
+ * Finds the container bundles (`<bundle>` in the CIB) that cannot run: those of another engine than Podman, those that
+ * cannot be reached, and those whose agents are not installed.
+ */
+async function checkBundle(
+  { element, place }: Found,
+  installed: (agent: OcfName) => Promise<object | string>,
+  problems: Diagnostics,
+): Promise<void> {
+  for (const [name, title] of Object.entries(OTHER_ENGINES)) {
+    if (childNamed(element, name) === undefined) continue;
+    const text = `Bundles run only with Podman, not with ${title}. Replace <${name}> by <podman>, which has the same attributes.`;
+    problems.add("error", "not-done", place, text);
+  }
+  if (childNamed(element, "podman") === undefined) return;
+
+  const network = childNamed(element, "network")?.attributes ?? {};
+  const hasAddresses = network["ip-range-start"] !== undefined;
+  if (childNamed(element, "primitive") !== undefined && !hasAddresses && network["control-port"] === undefined) {
+    const text =
+      "The members cannot reach the resource in this bundle. Give it ip-range-start or control-port (in TypeScript: firstAddress or controlPort).";
+    problems.add("error", "missing-parameter", place, text);
+  }
+
+  for (const type of hasAddresses ? ["podman", "IPaddr2"] : ["podman"]) {
+    const metadata = await installed({ provider: "heartbeat", type });
+    if (typeof metadata === "string") problems.add("warning", "plugin-missing", place, metadata);
+  }
+}
 
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run, or are unsafe. */
 export async function checkUse(

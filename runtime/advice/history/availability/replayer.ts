@@ -5,12 +5,11 @@
 // A mark is one observation, such as that an instance went down (model/records/availability/marks.ts).
 
 import type { Mark } from "../../../model/records/availability/marks.ts";
-import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
+import type { AvailabilityRecord, RecordedFault } from "../../../model/records/availability/record.ts";
 import { ITEMS_PER_STEP, runToCompletion, type Steps } from "../../../model/steps.ts";
 import type { MarkSet } from "./mark-set.ts";
 import { isAboutPartitions, withoutOverruledLosses } from "./partitions.ts";
 import { Replay } from "./replay.ts";
-import { unseenLosses } from "./unseen-losses.ts";
 
 interface Progress {
   readonly replay: Replay;
@@ -23,6 +22,26 @@ interface Progress {
   /** Set once the record is requested. The replay cannot continue then, because the record shares its objects. */
   isSealed?: true;
   record?: AvailabilityRecord;
+}
+
+/**
+ * The nodes that last ran before `startedEpochMs`, and went down unseen since the cluster last worked, as in a power
+ * cut. No view has lost them, so only the record shows the loss. It is still reported after starts that never formed a
+ * cluster. `marks`: oldest first.
+ */
+function unseenLosses(faults: readonly RecordedFault[], marks: readonly Mark[], startedEpochMs: number): string[] {
+  const restarts = faults.filter((fault) => fault.kind === "node-restarted" && fault.earliestEpochMs <= startedEpochMs);
+  if (restarts.length === 0) return [];
+
+  const worked = marks.findLast(
+    ({ kind, epochMs }) => (kind === "up" || kind === "joined") && epochMs < startedEpochMs,
+  );
+  // After a fast reboot, the restart is on record before the loss that the other nodes have seen.
+  const wasSeen = ({ node, earliestEpochMs }: RecordedFault): boolean =>
+    marks.some((mark) => mark.kind === "lost" && mark.node === node && mark.epochMs > earliestEpochMs);
+
+  const unseen = restarts.filter((fault) => fault.epochMs > (worked?.epochMs ?? 0) && !wasSeen(fault));
+  return [...new Set(unseen.flatMap(({ node }) => node ?? []))];
 }
 
 export class Replayer {

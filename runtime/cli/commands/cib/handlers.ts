@@ -11,8 +11,10 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";
 import type { Patchset } from "../../../kernel/messages.ts";
 import { validateChangedView } from "../../../model/acl/validate.ts";
-import { asLines } from "../../../model/one-line.ts";
-import { validateCib } from "../../../model/validate.ts";
+import { asLines, oneLine } from "../../../model/one-line.ts";
+import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
+import { problemText, validateCib } from "../../../model/validate.ts";
+import { abridged } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { readCibFile, refuse } from "../../cib-file.ts";
 import type { CliIo } from "../../io.ts";
@@ -20,7 +22,6 @@ import { applyChange, printApplied } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 import { printDryRun, renderDiff } from "./dry-run.ts";
 import { isNumber } from "./history.ts";
-import { warningLines } from "./warning-lines.ts";
 
 const INDENT = { indent: "  " };
 
@@ -121,6 +122,28 @@ export async function recover(io: CliIo, options: SessionOptions & { readonly ac
       ? `Accepted, but that alone is not enough yet. It lapses in 10 minutes, or when a node joins or leaves. ${quorumState?.rivalry ?? quorumState?.reason ?? "The node is still starting."}`
       : "The cluster has quorum. See what it does with systole status.";
   printResult(io, options, { accepted: true }, text);
+}
+
+/** Codes of warnings about an agent, unit or program. Their text is the same for everything that uses it. */
+const OF_AGENTS: ReadonlySet<string> = new Set(["plugin-missing", "program-missing", "agent-unsupported"]);
+const MAX_NAMED_USERS = 20;
+const MAX_LINE_CHARACTERS = 4_096;
+
+/** One line for each warning. Warnings about the same agent share a line, which names the agent's users. */
+function warningLines(problems: readonly Diagnostic<string>[]): string[] {
+  const groups = new Map<unknown, { first: Diagnostic<string>; users: string[] }>();
+  for (const problem of problems.filter(({ severity }) => severity === "warning")) {
+    const key = OF_AGENTS.has(problem.code) ? problem.text : problem;
+    const group = groups.get(key) ?? { first: problem, users: [] };
+    group.users.push(problem.id ?? problem.path);
+    groups.set(key, group);
+  }
+
+  return [...groups.values()].map(({ first, users }) =>
+    users.length === 1
+      ? problemText(first)
+      : oneLine(`${abridged(users, MAX_NAMED_USERS)}: ${first.text}`, MAX_LINE_CHARACTERS),
+  );
 }
 
 export async function verifyFile(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {

@@ -1,6 +1,6 @@
 // Arguments and output of `systole cluster init`, `join` and `invite`.
 
-import { failoverChoiceLines } from "../../../client/cluster/failover-choices.ts";
+import { FAILOVER_CHOICES, failoverChoiceLines } from "../../../client/cluster/failover-choices.ts";
 import {
   awaitQuorum,
   type Command,
@@ -12,6 +12,7 @@ import {
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { initCluster, joinCluster, type MachineOptions } from "../../../client/cluster/setup.ts";
 import { setUnfenced } from "../../../client/cluster/unfenced.ts";
+import { usage } from "../../../client/errors.ts";
 import { type IfMissing, requireSame } from "../../../client/existing/compare.ts";
 import { existingNode } from "../../../client/existing/machine.ts";
 import { invite } from "../../../client/members.ts";
@@ -29,8 +30,7 @@ import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";
-import { type ChoiceFlags, hasChosen, withChoice } from "./failover-choice.ts";
-import { clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
+import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 
 const TWO_NODE_SETTING = `For the first two: ${TWO_NODE_REMEDY}`;
 
@@ -41,6 +41,49 @@ interface MachineFlags extends IfMissing {
   readonly dir: string;
   readonly start: boolean;
   readonly set?: readonly string[];
+}
+
+interface ChoiceFlags extends ClusterFlags {
+  readonly unfenced?: true;
+  readonly start: boolean;
+  readonly json?: true;
+}
+
+function hasChosen({ twoNode, arbiter, unfenced }: ChoiceFlags, settings: readonly Setting[]): boolean {
+  return (
+    twoNode === true || unfenced === true || arbiter !== undefined || settings.some(({ path }) => path[0] === "quorum")
+  );
+}
+
+/**
+ * Asks how two nodes should fail over. Returns the flags with the answer added. Only an operator at a terminal who has
+ * not chosen yet is asked.
+ */
+async function withChoice<Flags extends ChoiceFlags>(
+  io: CliIo,
+  flags: Flags,
+  settings: readonly Setting[],
+): Promise<Flags> {
+  if (flags.unfenced && !flags.start)
+    throw usage('--unfenced needs a running node. With --no-start, run "systole cluster unfenced on" after the start.');
+  if (hasChosen(flags, settings) || !flags.start || flags.json || !io.inIsTerminal || !io.outIsTerminal) return flags;
+
+  const items = FAILOVER_CHOICES.map(({ name, consequence }, at) => `  ${at + 1}. ${name}. ${consequence}\n`);
+  io.out(`Two nodes fail over only with one of these:\n${items.join("")}`);
+  const answer =
+    (await io.ask("Choose 1, 2 or 3, or press Enter for a cluster of three or more nodes: "))?.trim() ?? "";
+  if (answer === "") return flags;
+
+  switch (FAILOVER_CHOICES[Number(answer) - 1]?.flags) {
+    case "--two-node":
+      return { ...flags, twoNode: true };
+    case "--unfenced":
+      return { ...flags, unfenced: true };
+    case "--arbiter URL":
+      throw usage("Start the arbiter first (docs/operate/quorum.md), then run this command with --arbiter URL.");
+    case undefined:
+      throw usage(`"${answer}" is not one of the choices.`);
+  }
 }
 
 export interface InitFlags extends MachineFlags, ChoiceFlags {}

@@ -31,10 +31,10 @@ import { Corrections } from "./corrections.ts";
 import { DataBindings } from "./data-bindings.ts";
 import { withFormerContainers } from "./former-containers.ts";
 import { LateDisks } from "./late-disks.ts";
-import { withMigrationsCompleted } from "./migrations.ts";
 import { MoveTargets } from "./move-targets.ts";
 import { NewResources } from "./new-resources.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
+import { Related } from "./related.ts";
 import { publishRollouts } from "./rollouts.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
@@ -57,6 +57,42 @@ export interface PlanningDeps {
   /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
   readonly onReport: (report: Report) => void;
+}
+
+/**
+ * Completes a live migration that a new plan would break off. That plan would stop the resource on both nodes, and a
+ * virtual machine would have to boot again. Replaces the actions on each such resource and on its related ones by those
+ * that complete the migration, which the scheduler supplies as `completions`. The replaced actions, and those that wait
+ * for them, are left to the next plan. Fences are never replaced, and probes only if they wait for a replaced action.
+ */
+function withMigrationsCompleted(graph: TransitionGraph, cib: Element): TransitionGraph {
+  const { completions, synapses } = graph;
+  if (completions === undefined) return graph;
+
+  const related = new Related(cib);
+  const setOf = ({ primitive }: GraphAction) => primitive && related.setOf(primitive.id);
+  const sets = new Set(completions.flat().map(setOf));
+  const held = synapses.filter(({ action }) => sets.has(setOf(action)) && !isProbe(action));
+  const postponed = withFollowers(synapses, held);
+
+  const added = completions.flatMap((actions) =>
+    actions.map((action, at): Synapse => {
+      const inputs = actions.slice(0, at).map(({ id }) => id);
+      return { id: action.id, priority: 0, action, inputs };
+    }),
+  );
+  return { ...graph, synapses: [...synapses.filter((synapse) => !postponed.has(synapse)), ...added] };
+}
+
+function withFollowers(synapses: readonly Synapse[], first: readonly Synapse[]): ReadonlySet<Synapse> {
+  const followers = new Map<number, Synapse[]>(synapses.map(({ action }) => [action.id, []]));
+  for (const synapse of synapses.filter(({ action }) => action.operation !== "stonith"))
+    for (const input of synapse.inputs) followers.get(input)?.push(synapse);
+
+  // The iteration includes what it adds.
+  const found = new Set(first);
+  for (const { action } of found) for (const follower of followers.get(action.id) ?? []) found.add(follower);
+  return found;
 }
 
 export class Planning {

@@ -6,9 +6,11 @@
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
+import { type BoundService, boundServices } from "../../../model/records/data-bindings.ts";
+import { fenceSeries, isLoop } from "../../../model/records/fence-loops.ts";
 import { strayCopyNode } from "../../../model/records/patch-turn.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import { splitRows } from "../compile/accidents.ts";
+import { groupOf, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { machineGuests, outsidersOf } from "../compile/guests.ts";
 import { nodesNamedBy } from "../compile/locations.ts";
@@ -16,8 +18,6 @@ import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
 import { blindnessOf, copiesOf, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
-import { dataBans } from "./data-bindings.ts";
-import { fenceLoopBans } from "./fence-loops.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
 import {
@@ -28,6 +28,7 @@ import {
   isContent,
   isInterchangeable,
   isPromoted,
+  leadOf,
   leadsOf,
   type Party,
   partiesOf,
@@ -42,6 +43,65 @@ export interface FixedTerms {
   readonly terms: ReadonlyMap<Party, readonly Term[]>;
   /** The terms that concern only the promoted role, by the lead of a row. */
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
+}
+
+/**
+ * The bans that keep a service off the nodes which lack its data (model/records/data-bindings.ts). They decide only
+ * where it starts: a healthy instance is never banned from its node.
+ */
+function dataBans(cluster: Cluster): [Instance, Term][] {
+  const { cib, nowEpochSeconds, ruleInput } = cluster.definitions;
+  const bound = boundServices(cib, { nowEpochSeconds, zoneMinutes: ruleInput.zoneMinutes });
+
+  return (bound.size === 0 ? [] : cluster.instances).flatMap((instance): [Instance, Term][] => {
+    const binding = bound.get(instance.id) ?? bound.get(instance.primitive.id);
+    if (binding === undefined) return [];
+
+    const why = { kind: "local-data", binding } as const;
+    const isAccepted = acceptedBy(cluster, binding);
+    const lacks = (node: Node) => binding.lacking.includes(node.name) && !isAccepted(node) && !keeps(instance, node);
+    const own: [Instance, Term] = [instance, ban(cluster.nodes, why, lacks)];
+
+    // A group waits as a whole, instead of starting its first members where the rest cannot follow.
+    const lead = groupOf(instance.service)?.colocated === true ? leadOf(instance.row) : undefined;
+    if (lead === undefined || lead === instance || instance.primitive.settings.roleLimit === "Stopped") return [own];
+    const isFree = (node: Node) => lead.active.every((fact) => fact.node !== node);
+    return [own, [lead, ban(cluster.nodes, why, (node) => lacks(node) && isFree(node))]];
+  });
+}
+
+/** Whether the node has the only copy, or one end of a live migration, and that has not failed. */
+function keeps({ active, multiplyActive }: Instance, node: Node): boolean {
+  return (
+    !multiplyActive && active.some((fact) => fact.node === node && (fact.failed?.recovery ?? "ignore") === "ignore")
+  );
+}
+
+/** The nodes to which a move with --accept-loss sends the service, while that move is in force. */
+function acceptedBy({ locations }: Cluster, { accepted }: BoundService): (node: Node) => boolean {
+  const moves = accepted ? locations.filter(({ origin }) => origin.constraint === accepted.constraint) : [];
+  return (node) =>
+    moves.some(({ scores }) =>
+      accepted?.to === undefined ? scores.size > 0 : accepted.to === node.name && scores.get(node) === INFINITY,
+    );
+}
+
+/**
+ * The bans that keep a resource off a node which it has got fenced twice in a row (model/records/fence-loops.ts). They
+ * decide only where it starts: a copy that is found there is not stopped for them.
+ */
+function fenceLoopBans({ definitions, instances, nodes }: Cluster): [Instance, Term][] {
+  return fenceSeries(definitions.cib)
+    .filter(isLoop)
+    .flatMap((loop) => {
+      const node = nodes.find(({ name }) => name === loop.node);
+      if (node === undefined) return [];
+
+      return instances
+        .filter(({ primitive }) => primitive.id === loop.resource)
+        .filter(({ active }) => !active.some((fact) => fact.node === node && fact.failed === undefined))
+        .map((instance): [Instance, Term] => [instance, ban([node], { kind: "fence-loop", instance, node })]);
+    });
 }
 
 /** Collects the fixed terms of all parties. `limits` are those that holds and aversions add. */

@@ -15,9 +15,8 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { rolloutTerms } from "./rollouts.ts";
 import { currentNodeOf, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
-import { add, ban, isMandatory, sumOn, termOf, totalOn } from "./terms.ts";
+import { add, ban, isMandatory, sumOn, termOf, termOn, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
 /** The state of one pool's placement. */
@@ -37,6 +36,25 @@ interface Contender {
   /** The node on which it runs. */
   readonly home: Node | undefined;
   readonly healthy: boolean;
+}
+
+/** Outweighs a preference, but not a move or a ban. */
+const SCORE = INFINITY / 2;
+
+/**
+ * The terms that keep the containers of one bundle on their nodes. During a rollout, a container that moves is
+ * recreated out of turn. So none moves for balance or for a preference.
+ */
+function rolloutTerms({ cluster }: Board, containers: readonly Instance[]): Map<Instance, Term> {
+  const terms = new Map<Instance, Term>();
+  if (!containers.some(({ id }) => cluster.definitions.options.keptContainers?.has(id))) return terms;
+
+  for (const instance of containers) {
+    const node = currentNodeOf(instance);
+    const stopsAnyway = hasFailed(instance) || instance.active.some(({ changed }) => changed !== undefined);
+    if (node !== undefined && !stopsAnyway) terms.set(instance, termOn({ kind: "rollout", instance }, node, SCORE));
+  }
+  return terms;
 }
 
 /**

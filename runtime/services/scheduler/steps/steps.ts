@@ -5,20 +5,22 @@
 //
 // A claim is a statement such as "web must stop" or "db cannot start" (step.ts).
 
-import type { Cluster } from "../compile/cluster.ts";
+import { append, flat } from "../../../kernel/objects.ts";
+import type { Cluster, Verb } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
-import type { Distrust, Node } from "../observe/state.ts";
+import type { Distrust, Instance, Node } from "../observe/state.ts";
+import { take } from "../place/nodes.ts";
 import type { Holds, Placement } from "../place/placement.ts";
-import { overbookings } from "./capacity.ts";
+import { isContent } from "../place/rows.ts";
 import { dependenciesOf } from "./dependencies.ts";
+import type { Dependency } from "./dependency.ts";
 import { type Fences, fencesOf } from "./fencing.ts";
-import { goalsOf, isStuck } from "./goal.ts";
+import { type Goal, type Goals, goalsOf, isActive, isStuck } from "./goal.ts";
 import { infer } from "./inference.ts";
 import { pathAlong, pathOf } from "./path.ts";
-import { withRetreat } from "./retreat.ts";
 import { seedsOf } from "./seeds.ts";
 import type { Situation } from "./situation.ts";
-import type { BlockedStep, Claim, NodeStep, Path, Premise, Steps } from "./step.ts";
+import type { BlockedStep, Claim, Ground, NodeStep, Path, Premise, Steps } from "./step.ts";
 import { unfencingsOf } from "./unfencing.ts";
 
 export function deriveSteps(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep> = new Map()): Steps {
@@ -66,6 +68,76 @@ function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings"
 
 /** The claims by which an instance holds up what it depends on. Most plans have none. */
 const STAYING: readonly Claim[] = ["no stop", "no demote", "frozen"];
+
+/**
+ * The starts that do not fit beside what stays on their node. Those that were placed first have precedence. Placement
+ * counts on the capacity of the instances that it moves away. If one of those cannot stop, the instances that were to
+ * take its room have to wait.
+ */
+function overbookings({ definitions }: Cluster, { sequence }: Placement, paths: readonly Path[]): Ground[] {
+  if (definitions.properties.placement === "default") return [];
+
+  const residents = new Map<Node, Instance[]>();
+  const newcomers = new Map<Node, Instance[]>();
+  for (const instance of sequence) {
+    const node = paths[instance.index]?.node;
+    if (node === undefined || isContent(instance)) continue;
+    append(instance.active.some((fact) => fact.node === node) ? residents : newcomers, node, instance);
+  }
+
+  const findings: Ground[] = [];
+  for (const [node, arriving] of newcomers) {
+    const free = new Map(node.capacity);
+    for (const resident of residents.get(node) ?? []) take(free, resident);
+
+    for (const instance of arriving) {
+      const fits = [...instance.primitive.utilization].every(
+        ([name, amount]) => amount <= Math.max(0, free.get(name) ?? 0),
+      );
+      if (fits) take(free, instance);
+      else findings.push({ instance, claim: "no new start", premise: { kind: "full", node } });
+    }
+  }
+  return findings;
+}
+
+/** The dependencies whose dependents stop before `first` does. */
+const NESTING: readonly Dependency["kind"][] = ["sequence", "hosted", "reached", "addressed"];
+
+/**
+ * A lost quorum or ticket makes a stop or demotion imperative: it waits for no dependent that cannot stop. This extends
+ * that to all the steps that it waits for. So a stack goes down in order as far as it can, and no storage is taken from
+ * a database that could have stopped.
+ */
+function withRetreat({ cluster, goals }: Situation, dependencies: readonly Dependency[]): Goals {
+  const retreating = cluster.instances.map(goals).filter((goal) => goal.imperative.length > 0 && isActive(goal));
+  if (retreating.length === 0) return goals;
+
+  // For each instance: which of its steps waits for which step of the resources on top of it, its `users`.
+  const waits = new Map<Instance, { step: Verb; users: readonly Instance[]; userStep: Verb }[]>();
+  for (const { kind, first, firstVerb, dependents, thenVerb } of dependencies) {
+    if (NESTING.includes(kind))
+      for (const base of flat(first)) append(waits, base, { step: "stop", users: dependents, userStep: "stop" });
+    else if (firstVerb === "stop" || firstVerb === "demote")
+      for (const base of dependents) append(waits, base, { step: thenVerb, users: flat(first), userStep: firstVerb });
+  }
+
+  // The iteration reaches the goals that it adds.
+  const extended = new Map<Instance, Goal>();
+  const goalOf = (instance: Instance) => extended.get(instance) ?? goals(instance);
+  for (const { instance, imperative, promoted } of retreating) {
+    for (const { step, users, userStep } of waits.get(instance) ?? []) {
+      if (!imperative.includes(step) || (step === "demote" && !promoted)) continue;
+
+      for (const user of users.map(goalOf).filter((goal) => !goal.imperative.includes(userStep))) {
+        const goal: Goal = { ...user, imperative: ["demote", userStep] };
+        extended.set(user.instance, goal);
+        if (user.instance.frozen === undefined) retreating.push(goal);
+      }
+    }
+  }
+  return goalOf;
+}
 
 /**
  * The path of each instance. It first tries without the dependencies that matter only if an instance cannot go down,

@@ -9,14 +9,13 @@ import type { FenceDeviceSpec } from "../../../fence-device.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
 import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
-import { Advice } from "../finding.ts";
+import { Advice, NotChecked } from "../finding.ts";
 import { type KitContext, messageOf, withEachFault } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import type { Check } from "../report.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import { DELAY_SCENARIOS } from "./delay.ts";
 import type { DeviceFactory, Scenarios } from "./harness.ts";
-import { IDENTITY_SCENARIOS } from "./identity.ts";
 import { GARBAGE_REPLIES } from "./invented-replies.ts";
 import { OUTLET_SCENARIOS } from "./outlets.ts";
 import { READING_SCENARIOS } from "./readings.ts";
@@ -228,6 +227,37 @@ const BASIC_SCENARIOS: Scenarios = {
  * call at its login or connect, before the driver has parsed a reply.
  */
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off", "tells-refusals"];
+
+/**
+ * Matches a UUID that the reply labels as such, because request ids have the same form. A UUID of only zeros or only Fs
+ * is unset, and does not match.
+ */
+const NAMED_UUID = /\buuid\W+(?![0-]{36}|[f-]{36})[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/i;
+
+/** The scenario for `identity`, by which a node detects a target that belongs to another machine. */
+const IDENTITY_SCENARIOS = {
+  async "identifies-the-machine"(enter) {
+    const { spec, harness, victim, truth } = enter();
+    const { identity } = spec;
+    if (identity === undefined) return;
+
+    const { call, outcome } = await harness.call("identity", identity, (ctx) => spec.identity?.(victim, ctx));
+    if ("error" in outcome) throw new NotChecked(`\`identity\` fails in this world: ${messageOf(outcome.error)}`);
+
+    for (const [name, known] of Object.entries(truth?.identity?.(victim) ?? {})) {
+      const reported: unknown = Reflect.get(Object(outcome.answer), name);
+      if (reported !== known)
+        throw violation(`\`identity\` returned the ${name} ${reported}, and not ${known}`, identity);
+    }
+    if (["uuid", "hostName"].some((name) => Reflect.get(Object(outcome.answer), name))) return recordEvidence();
+
+    const request = call.requests.find(({ reply }) => NAMED_UUID.test(reply?.text ?? ""));
+    if (request === undefined) return;
+
+    const seen = `\`identity\` returned neither \`uuid\` nor \`hostName\`, although \`${formatCall(request)}\` answered with a UUID`;
+    throw violation(seen, identity);
+  },
+} satisfies Scenarios;
 
 export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check[] {
   const checksOf = (scenarios: Scenarios): Check[] =>
