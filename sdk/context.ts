@@ -4,6 +4,9 @@
 // A capability is an asynchronous call with plain data, which the plugin host performs after a permission check, so the
 // plugin can run in another process. When `ctx.signal` fires, pending calls reject, and what they started is
 // terminated.
+//
+// A member with the tag `internal` is left out of the published types. The functions of the SDK call it, and a bundle
+// contains those, so every node must serve it.
 
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
@@ -106,10 +109,7 @@ export interface DaemonState {
 export interface Daemon {
   /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
-  /**
-   * Whether `start` would find what it needs.
-   * @deprecated Use `checkDaemon`, which also works with a fake that lacks this member.
-   */
+  /** @internal For `checkDaemon`. */
   check?(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
   /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
   adopt(): Promise<DaemonState>;
@@ -120,14 +120,14 @@ export interface Daemon {
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
   /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
-  /** @deprecated Use the function `findCopies`, which also works with a fake that lacks this member. */
+  /** @internal For the function `findCopies`. */
   findCopies?(
     program: string,
     args: readonly string[],
     addresses: readonly ListenAddress[],
     options?: CopyOptions,
   ): Promise<readonly DaemonCopy[]>;
-  /** @deprecated Use the function `stopCopy`, which also handles a fake that lacks this member. */
+  /** @internal For the function `stopCopy`. */
   stopCopy?(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
   /** Use the function `adoptCopy`, which also checks that a maintenance has come before. */
   adoptCopy?(identity: ProcessIdentity): Promise<boolean>;
@@ -184,10 +184,10 @@ export interface Processes {
   find(query: ProcessQuery): Promise<readonly ProcessIdentity[]>;
   /** Sends SIGKILL, never to a reused pid. A process that has already exited is no error. */
   kill(identities: readonly ProcessIdentity[]): Promise<void>;
-  /** Like `kill`, with another signal. Always present on a node; optional in fakes. */
-  signal?(identity: ProcessIdentity, signal: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGCONT"): Promise<void>;
-  /** @deprecated Use `inspectProcess`, which also checks the pid. */
-  inspect?(pid: number): Promise<LiveProcess | undefined>;
+  /** Like `kill`, with another signal. */
+  signal(identity: ProcessIdentity, signal: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGCONT"): Promise<void>;
+  /** @internal For `inspectProcess`. */
+  inspect(pid: number): Promise<LiveProcess | undefined>;
   /** This machine's boot id. Two nodes with the same one share a machine. */
   bootId(): Promise<string>;
 }
@@ -383,10 +383,7 @@ export interface BaseContext<Parameters> {
   readonly node: string;
   /** Id of the resource or fence device. A clone instance has its number, as in `db:0`. */
   readonly resource: string;
-  /**
-   * What the configuration says about this resource. Set only in the operations of a resource agent, and absent on a
-   * node of 0.2.0.
-   */
+  /** What the configuration says about this resource. Set only in the operations of a resource agent. */
   readonly placement?: Placement | undefined;
   /** Fires at the call's deadline, or when the call is cancelled. */
   readonly signal: AbortSignal;
@@ -410,7 +407,7 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly sp
   If<
     Has<P, "shell">,
     {
-      /** @deprecated Use `ctx.$`, which runs any script with `permissions.shell`. */
+      /** @internal For `$` and `node:child_process`. */
       readonly shell: Shell;
       readonly spawn: Spawn;
       readonly $: Dollar;
@@ -421,7 +418,7 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly sp
     Has<P, "net">,
     {
       readonly fetch: Fetch;
-      /** @deprecated Use the global `fetch`, which streams too. `ctx.http` stays for Unix sockets. */
+      /** @internal For the global `fetch` and `node:http`. */
       readonly http: Http;
       readonly udp: Udp;
       readonly tcp: TcpClient;

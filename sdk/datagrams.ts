@@ -14,23 +14,8 @@ export interface UdpRequest<Response> {
   readonly timeoutMs?: number;
 }
 
-/** @deprecated Use `UdpRequest`. */
-export interface DatagramQuestion<Answer> extends Omit<UdpRequest<Answer>, "encode" | "decode"> {
-  readonly ask: UdpRequest<Answer>["encode"];
-  readonly read: UdpRequest<Answer>["decode"];
-}
-
-/** @deprecated Use `UdpClient`. */
-export interface DatagramPeer {
-  /** @deprecated Use `request`. */
-  ask<Answer>(question: DatagramQuestion<Answer>): Promise<Answer | undefined>;
-  /** @deprecated Use `send`. */
-  tell(bytes: Uint8Array): void;
-  close(): Promise<void>;
-}
-
 /** A UDP client for one device. */
-export interface UdpClient extends DatagramPeer {
+export interface UdpClient {
   /**
    * Resolves with the response, or undefined after the last attempt. Rejects when the call is aborted. One request at a
    * time.
@@ -70,7 +55,7 @@ export async function connectUdp(
     for (const { socket, address } of routes) socket.send(bytes, address, port);
   };
 
-  const client: UdpClient = {
+  return {
     async request<Answer>({ encode, decode, tries = 3, timeoutMs = 1_000 }: UdpRequest<Answer>) {
       let response: Answer | undefined;
       const responded = new Promise<void>((resolve) => {
@@ -96,11 +81,8 @@ export async function connectUdp(
       return response;
     },
     send,
-    ask: ({ ask, read, ...options }) => client.request({ ...options, encode: ask, decode: read }),
-    tell: send,
     close: async () => void (await Promise.all(all.map(({ socket }) => socket.close()))),
   };
-  return client;
 }
 
 /** Opens a socket per address. Skips addresses of a family that this machine lacks, unless none remains. */

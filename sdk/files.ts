@@ -2,15 +2,6 @@
 
 import type { FileType, SystemChanges, SystemFlushes, SystemReads } from "./system-calls.ts";
 
-/** @deprecated Use `FileReader`. */
-export interface ReadFiles extends Pick<FileReader, "readText"> {}
-
-/** @deprecated Use `FileWriter`. */
-export interface WriteFiles {
-  writeText(path: string, text: string): Promise<void>;
-  remove(path: string): Promise<void>;
-}
-
 /** An entry of a directory. */
 export interface DirectoryEntry {
   readonly name: string;
@@ -46,7 +37,7 @@ export interface FileStatus {
 }
 
 /** Under `permissions.read`. A missing file or directory is `undefined`; any other error rejects with AgentError. */
-export interface FileReader extends Partial<SystemReads> {
+export interface FileReader extends SystemReads {
   /** The file as UTF-8 text, at most 1 MiB. */
   readText(path: string): Promise<string | undefined>;
   /** At most 1 MiB. */
@@ -84,7 +75,7 @@ export interface WriteOptions {
 }
 
 /** Under `permissions.write`. */
-export interface FileWriter extends Partial<SystemFlushes>, Partial<SystemChanges> {
+export interface FileWriter extends SystemFlushes, SystemChanges {
   /** By default, replaces the file atomically, with mode 0600. */
   writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
   writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
@@ -98,11 +89,8 @@ export interface FileWriter extends Partial<SystemFlushes>, Partial<SystemChange
   rename(from: string, to: string): Promise<void>;
   /** Permission bits up to 0o777, of a regular file, or of a directory whose whole content may be written. */
   chmod(path: string, mode: number): Promise<void>;
-  /** Changes the owner or group, of the same paths as `chmod`. Always present on a node; optional in fakes. */
-  chown?(path: string, owner: FileOwner): Promise<void>;
-  /**
-   * Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. Always present on a
-   * node; optional in fakes.
-   */
-  removeExisting?(path: string, type: "file" | "directory"): Promise<void>;
+  /** Changes the owner or group, of the same paths as `chmod`. */
+  chown(path: string, owner: FileOwner): Promise<void>;
+  /** Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. */
+  removeExisting(path: string, type: "file" | "directory"): Promise<void>;
 }

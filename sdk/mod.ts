@@ -73,8 +73,6 @@ export type {
 export {
   connectUdp,
   type DatagramContext,
-  type DatagramPeer,
-  type DatagramQuestion,
   type UdpClient,
   type UdpRequest,
 } from "./datagrams.ts";

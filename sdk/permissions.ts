@@ -33,7 +33,7 @@ export interface Permissions {
   /** Resource limits that `ctx.daemon` may set, as `NAME=value`: `"nofile=*"`, `"core=0"`. */
   readonly limits?: readonly string[];
   /**
-   * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL,
+   * Peers for `fetch`, `ctx.fetch`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL,
    * which grants its origin and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP
    * requests only, no socket. Each host may be queried with `node:dns`, and a name alone allows only that:
    * `"_ldap._tcp.{domain}"`. `"proxy {proxy}"` allows that URL only as the `proxy` of `ctx.fetch`.
@@ -64,7 +64,7 @@ export interface Permissions {
    * `"POWER_DOMAIN=*"`. `"pid *"` allows any process, by its pid.
    */
   readonly processes?: readonly string[];
-  /** Scripts for `ctx.shell`, and any command. A plugin with this permission can run anything, as the node's user. */
+  /** Scripts for `ctx.$`, and any command. A plugin with this permission can run anything, as the node's user. */
   readonly shell?: true;
   /**
    * Allows TLS options that are unsafe today, for old devices: TLS 1.0 and 1.1, weak ciphers, small keys and unsafe

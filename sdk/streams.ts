@@ -28,7 +28,7 @@ export interface ProgramOptions {
   readonly user?: string;
 }
 
-/** Options of `ctx.shell` and `ctx.spawn`. */
+/** Options for starting a program with streams. */
 export interface SubprocessOptions extends ProgramOptions {
   /**
    * With false, the program gets `env` instead of the node's environment. In another `directory` than `/`, it still
@@ -42,10 +42,7 @@ export interface SubprocessOptions extends ProgramOptions {
   readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
 }
 
-/**
- * Options of `ctx.shell`.
- * @deprecated Use `ctx.$` with `CommandOptions`.
- */
+/** @internal Options of `ctx.shell`. */
 export interface ShellOptions extends SubprocessOptions {
   /** Runs the script in `/bin/sh`. */
   readonly posix?: boolean;
@@ -86,10 +83,7 @@ export interface Subprocess {
  */
 export type Spawn = (program: string, args?: readonly string[], options?: SpawnOptions) => Promise<Subprocess>;
 
-/**
- * Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything.
- * @deprecated Use `ctx.$`, which runs any script with that permission.
- */
+/** @internal Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`. */
 export type Shell = (script: string, options?: ShellOptions) => Promise<Subprocess>;
 
 /** A version of TLS. Those before 1.2 need `permissions.legacyTls`. */
@@ -162,14 +156,6 @@ export interface TcpPeer extends TcpRoute {
   readonly timeoutMs?: number;
 }
 
-/** @deprecated Use `Connection`. */
-export interface TcpSocket extends Pick<Connection, "read" | "write" | "close"> {}
-
-/** @deprecated Use `TcpClient`. */
-export interface Tcp {
-  connect(peer: TcpPeer): Promise<TcpSocket>;
-}
-
 /** One end of a TCP connection. */
 export interface Endpoint {
   readonly address: string;
@@ -186,8 +172,7 @@ export interface TlsSession {
   readonly authorized: boolean;
   /** The server's certificate in PEM. */
   readonly certificate?: string;
-  /** Absent on nodes of earlier releases. */
-  readonly handshake?: TlsHandshake;
+  readonly handshake: TlsHandshake;
 }
 
 /** The details of a TLS handshake, as `node:tls` reports them, with bytes in Base64. */

@@ -35,7 +35,7 @@ import { storeProcess } from "./shared/stored-process.ts";
  */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
   const conmon = await inspectProcess(ctx, main.parent);
-  if (conmon?.isFrozen) await ctx.processes.signal?.(conmon.identity, "SIGCONT");
+  if (conmon?.isFrozen) await ctx.processes.signal(conmon.identity, "SIGCONT");
 }
 
 async function stopWithPodman(ctx: Ctx): Promise<void> {

@@ -205,14 +205,6 @@ class SimulatedCluster implements TestCluster {
     return this.#node(node).agents.world(resource);
   }
 
-  get story(): readonly string[] {
-    return this.log;
-  }
-  cut = this.isolate;
-  mend = this.heal;
-  calm = this.settle;
-  pass = this.advance;
-
   #node(name: string): SimulatedHost | RemoteHost {
     const found = this.#harness.machines.find((node) => node.name === name);
     if (found !== undefined) return found;

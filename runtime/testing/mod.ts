@@ -3,11 +3,10 @@
 export { testCluster } from "./cluster.ts";
 export { type BmcOptions, FakeBmc } from "./devices/bmc.ts";
 export { FakeHttpSwitch } from "./devices/http-switch.ts";
-export { type DeviceFaults, Outlets, type Trouble } from "./devices/outlets.ts";
+export { type DeviceFaults, Outlets } from "./devices/outlets.ts";
 export { FakePdu, type PduOptions, type PduUser } from "./devices/pdu.ts";
 export { FakeRedfish, type RedfishOptions } from "./devices/redfish.ts";
 export {
-  type ByteDevice,
   type HttpDevice,
   type OriginDevice,
   type ServedDevice,
@@ -28,6 +27,5 @@ export type {
   Service,
   SwitchoverOptions,
   TestCluster,
-  ThirdVote,
   Verb,
 } from "./types.ts";

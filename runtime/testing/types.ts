@@ -56,9 +56,6 @@ export interface ClusterArbiter {
   readonly world: () => FakeWorld;
 }
 
-/** @deprecated Use `ClusterArbiter`. */
-export type ThirdVote = ClusterArbiter;
-
 /** The setup of a test cluster. */
 export interface ClusterSetup {
   /** Number of nodes, named n1, n2, ... Default 3. */
@@ -167,14 +164,4 @@ export interface TestCluster {
   isOn(node: string): boolean;
   /** The fake world of the service on that node, with its files and command history. */
   world(resource: string, node: string): FakeWorld;
-  /** @deprecated Use `log`. */
-  readonly story: readonly string[];
-  /** @deprecated Use `isolate`. */
-  cut(node: string): void;
-  /** @deprecated Use `heal`. */
-  mend(): void;
-  /** @deprecated Use `settle`. */
-  calm(): Promise<void>;
-  /** @deprecated Use `advance`. */
-  pass(ms: number): Promise<void>;
 }

@@ -32,12 +32,8 @@ const DOUBTS = {
   other: "it may be another service. If it is this one, stop it. Otherwise give each its own address and data.",
 };
 
-/**
- * The agent's further conditions for a copy. Undefined if no search is made: the agent has turned it off, or the node
- * runs 0.2.0 and cannot search.
- */
+/** The agent's further conditions for a copy. Undefined if the agent has turned the search off. */
 function criteriaOf(spec: AnyDaemonSpec, ctx: DaemonContext): CopyCriteria | undefined {
-  if (ctx.daemon.findCopies === undefined) return undefined;
   return spec.copies === undefined ? {} : spec.copies(ctx);
 }
 

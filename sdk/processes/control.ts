@@ -16,10 +16,6 @@ const MAX_GRACE_MS = 86_400_000;
 /** The `ctx` of a plugin with `permissions.processes`. */
 export type ProcessContext = BaseContext<unknown> & { readonly processes: Processes };
 
-export function unsupported(capability: string): never {
-  throw new AgentError("unimplemented", `This node has no ctx.${capability}. Upgrade Systole on it.`);
-}
-
 /** How long a stop can wait for a service to exit: 80% of the call's remaining time, and at most `maxMs`. */
 export function gracePeriodMs(ctx: Pick<BaseContext<unknown>, "remainingMs">, maxMs = MAX_GRACE_MS): number {
   return Math.floor(Math.min(maxMs, ctx.remainingMs() * GRACE_SHARE));
@@ -31,7 +27,7 @@ export function gracePeriodMs(ctx: Pick<BaseContext<unknown>, "remainingMs">, ma
  */
 export async function inspectProcess({ processes }: ProcessContext, pid: number): Promise<LiveProcess | undefined> {
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;
-  return await (processes.inspect?.(pid) ?? unsupported("processes.inspect"));
+  return await processes.inspect(pid);
 }
 
 /** Whether all threads of the process exit within this time. */
@@ -42,7 +38,7 @@ export function exitsWithin(ctx: ProcessContext, { identity }: LiveProcess, time
 
 /** Sends SIGTERM to a process that this call has inspected, and SIGKILL after `graceMs`. Rejects unless it exits. */
 export async function terminateProcess(ctx: ProcessContext, target: LiveProcess, graceMs: number): Promise<void> {
-  await (ctx.processes.signal?.(target.identity, "SIGTERM") ?? unsupported("processes.signal"));
+  await ctx.processes.signal(target.identity, "SIGTERM");
   if (await exitsWithin(ctx, target, target.isFrozen ? 0 : graceMs)) return;
 
   await ctx.processes.kill([target.identity]);

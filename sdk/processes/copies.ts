@@ -1,8 +1,12 @@
 // Finds, adopts and stops copies of a daemon that the instance has not started.
 
 import type { Daemon, DaemonStop, Placement } from "../context.ts";
-import { unsupported } from "./control.ts";
+import { AgentError } from "../errors.ts";
 import type { CopyOptions, DaemonCopy, ListenAddress, ProcessIdentity } from "./types.ts";
+
+function unsupported(capability: string): never {
+  throw new AgentError("unimplemented", `This context has no ctx.${capability}.`);
+}
 
 /**
  * Lists the processes that run this command or listen on one of the addresses, oldest first. The command needs

@@ -12,7 +12,7 @@ import { listProperty, type ShownUnit } from "./properties.ts";
 export const DROP_INS = {
   resource: "zz-systole.conf",
   part: "zz-systole-part.conf",
-  /** The name that release 0.3.0 uses. Kept for agents whose permissions allow only this name. */
+  /** Never written here. A stored plugin may write it, and a unit that has run since release 0.3.0 has it. */
   older: "50-systole.conf",
 } as const;
 

@@ -7,7 +7,6 @@ import type { SystemdAccess, UnitCall } from "./access.ts";
 import { type DropIn, dropInOf, exists, hasLoaded, removeDropIns, writeDropIn } from "./drop-ins.ts";
 import { type Family, hasEnded, hasJob, isExpected, membersOf, phaseOf, readFamily } from "./family.ts";
 import { Manager } from "./manager.ts";
-import { unitStopArguments } from "./ordering.ts";
 import { describeFailure, hasProcesses, startTicksOf } from "./processes.ts";
 import { idOf, type ShownUnit, STATE_PROPERTIES, unitProperty } from "./properties.ts";
 import { reloadFamily, requireManageable, startFamily } from "./start.ts";
@@ -92,13 +91,11 @@ export class SystemdUnit {
   readonly #name: string;
   readonly #access: SystemdAccess;
   readonly #runtimeDirectory: string;
-  readonly #olderDropIn: DropIn;
 
   constructor(name: string, access: SystemdAccess, runtimeDirectory = "/run/systemd/system") {
     this.#name = name;
     this.#access = access;
     this.#runtimeDirectory = runtimeDirectory;
-    this.#olderDropIn = dropInOf(runtimeDirectory, name, "older");
   }
 
   /** The names to watch: the unit's and those of its parts, once a monitor has read them. */
@@ -199,7 +196,10 @@ export class SystemdUnit {
   async handBack(call: UnitCall): Promise<void> {
     const deps = this.#depsFor(call);
     this.#forget();
-    const dropIns = [this.#olderDropIn, ...this.#dropInsOf(await this.#family(deps))];
+    const dropIns = [
+      dropInOf(this.#runtimeDirectory, this.#name, "older"),
+      ...this.#dropInsOf(await this.#family(deps)),
+    ];
     if (await removeDropIns(this.#access, dropIns)) await this.#reloadUnitFiles(deps);
   }
 
@@ -210,76 +210,6 @@ export class SystemdUnit {
   async show(): Promise<RunResult> {
     const result = await this.#access.systemctl(["show", `--property=${STATE_PROPERTIES}`, this.#name]);
     return /Failed to get properties: Connection timed out/.test(result.stderr) ? await this.show() : result;
-  }
-
-  /**
-   * Like `show`, but resolves to "running" without a query while the last known main process lives.
-   * @deprecated Use `state`.
-   */
-  async monitor(placement?: Placement): Promise<RunResult | "running"> {
-    if (await this.#mainLives()) return "running";
-
-    const main = await this.show();
-    if (unitProperty(main, "ActiveState") !== "active") return main;
-
-    this.#memory().ids = [idOf(main)];
-    if (await this.#adopt({ main, parts: [] }, [this.#olderDropIn], placement))
-      await this.#rememberMain(main, this.#olderDropIn);
-    return main;
-  }
-
-  /**
-   * Whether a thread is left in the unit's control group. `shown` is the result of `show`.
-   * @deprecated Use `state` and `stop`.
-   */
-  hasProcesses(shown: RunResult): Promise<boolean> {
-    return hasProcesses(this.#access, shown);
-  }
-
-  /**
-   * Says how the unit has failed, with the last output of that run. `shown` is the result of `show`.
-   * @deprecated Use `state`.
-   */
-  describeFailure(shown: RunResult): Promise<string> {
-    return describeFailure(this.#access, this.#name, shown);
-  }
-
-  /**
-   * Installs the drop-in `50-systole.conf`, and returns the arguments of `systemctl` that start the unit.
-   * @deprecated Use `start`.
-   */
-  async prepareStart(): Promise<readonly string[]> {
-    this.#forget();
-    if ((await writeDropIn(this.#access, this.#olderDropIn)) === "written")
-      await this.#access.systemctl(["daemon-reload"]);
-    return ["start", this.#name];
-  }
-
-  /**
-   * Removes that drop-in, and returns the arguments that stop the unit.
-   * @deprecated Use `stop`.
-   */
-  async prepareStop(): Promise<readonly string[]> {
-    await this.release();
-    return await unitStopArguments(async (args) => (await this.#access.systemctl(args)).stdout, this.#name);
-  }
-
-  /**
-   * Removes that drop-in.
-   * @deprecated Use `handBack`.
-   */
-  async release(): Promise<void> {
-    this.#forget();
-    if (await removeDropIns(this.#access, [this.#olderDropIn])) await this.#access.systemctl(["daemon-reload"]);
-  }
-
-  /**
-   * Returns the arguments that reload the unit.
-   * @deprecated Use `reload`.
-   */
-  prepareReload(): readonly string[] {
-    this.#memory().main = undefined;
-    return ["reload", this.#name];
   }
 
   #memory(): Memory {

@@ -52,7 +52,7 @@ export class FakeFileSystem {
     this.#nowMs = nowMs;
   }
 
-  capability(guard: FakeGuard): Required<FileReader & FileWriter> {
+  capability(guard: FakeGuard): FileReader & FileWriter {
     const guarded =
       <Args extends unknown[], Result>(perform: (path: string, ...args: Args) => Result) =>
       async (path: string, ...args: Args): Promise<Result> => {

@@ -155,7 +155,7 @@ export function fakeDaemon(deps: FakeDeps): Required<Daemon> {
   };
 }
 
-export function fakeProcesses({ daemon, processes, guard }: FakeDeps): Required<Processes> {
+export function fakeProcesses({ daemon, processes, guard }: FakeDeps): Processes {
   return {
     bootId: () => guard().then(() => BOOT_ID),
     async find(query: ProcessQuery): Promise<readonly ProcessIdentity[]> {

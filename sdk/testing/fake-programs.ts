@@ -106,7 +106,7 @@ class Subprocesses {
   }
 }
 
-/** Creates `run`, `spawn` and `shell`. Each command adds a line to `history`. */
+/** @internal Creates `run`, `spawn` and `shell`. Each command adds a line to `history`. */
 export function fakePrograms(
   world: { readonly commands?: Readonly<Record<string, ScriptedRun>> },
   history: string[],

@@ -29,7 +29,7 @@ export interface FakeWorldOptions extends ScriptedNetwork {
   readonly node?: string;
   readonly resource?: string;
   /**
-   * Scripted commands by program; all others are not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the
+   * Scripted commands by program; all others are not installed. A script of `$` runs `bash` or `sh` with `-c` and the
    * script.
    */
   readonly commands?: Readonly<Record<string, ScriptedRun>>;

@@ -69,7 +69,7 @@ test('redfish sends ForceOff although the BMC reports "Off", as OpenBMC does for
     "off",
     redfishContext(bmc, () => undefined),
   );
-  assert.equal(bmc.outlets.truth("1"), "off");
+  assert.equal(bmc.outlets.actualPower("1"), "off");
 });
 
 test("redfish tolerates a refused ForceOff only if the power reads off", async () => {
@@ -97,7 +97,7 @@ test("ipmi tries suite 3 after any refusal of suite 17, and names the suites whe
     const refusing = (bmc: FakeBmc) =>
       ipmiContext((bytes) =>
         bmc
-          .hear(bytes)
+          .receive(bytes)
           .map((reply) =>
             reply[TYPE] === OPEN_RESPONSE && reply[SECOND_BYTE] ? reply.with(SECOND_BYTE, status) : reply,
           ),
@@ -113,7 +113,7 @@ test("ipmi opens a session with the privilege that ipmitool writes", async () =>
     const bmc = new FakeBmc({ suites: ["17"] });
     const receive = (bytes: Uint8Array) => {
       if (bytes[TYPE] === OPEN_REQUEST) written.push(bytes[SECOND_BYTE]);
-      return bmc.hear(bytes);
+      return bmc.receive(bytes);
     };
     await ipmi.spec.power(ADDRESS, ipmiContext(receive, { privilege }));
   }
@@ -125,7 +125,7 @@ test("ipmi accepts a wrong checksum only with a valid HMAC", async () => {
   const alter = (message: Uint8Array) => message.with(-1, (message.at(-1) ?? 0) ^ 1);
   const contextOf = (cipherSuite: "17" | "3" | "1") => {
     const bmc = new FakeBmc({ suites: [cipherSuite], alter });
-    return ipmiContext((bytes) => bmc.hear(bytes), { cipherSuite });
+    return ipmiContext((bytes) => bmc.receive(bytes), { cipherSuite });
   };
   for (const ctx of [contextOf("17"), contextOf("3")]) {
     await ipmi.spec.setPower(ADDRESS, "off", ctx);
@@ -136,7 +136,7 @@ test("ipmi accepts a wrong checksum only with a valid HMAC", async () => {
 
 test("a BMC is found on whichever address of its name responds, and the session stays there", async () => {
   const bmc = new FakeBmc();
-  const ctx = ipmiContext((bytes) => bmc.hear(bytes), { addresses: ["bmc.example.org"] });
+  const ctx = ipmiContext((bytes) => bmc.receive(bytes), { addresses: ["bmc.example.org"] });
   const silent: string[] = [];
   const udp: Udp = {
     resolve: async () => ["2001:db8::7", "192.0.2.6", ADDRESS],
@@ -150,7 +150,7 @@ test("a BMC is found on whichever address of its name responds, and the session 
     },
   };
   await ipmi.spec.setPower("bmc.example.org", "off", { ...ctx, udp });
-  assert.deepEqual([bmc.outlets.truth("machine"), silent], ["off", ["192.0.2.6"]]);
+  assert.deepEqual([bmc.outlets.actualPower("machine"), silent], ["off", ["192.0.2.6"]]);
 });
 
 /** virsh for a machine that is shut off, and stays so. */

@@ -20,7 +20,7 @@ const untouched: Wire = (reply) => [reply];
 
 /** A context in which the BMC listens at `ADDRESS`; its responses pass through the wire function. */
 function contextWith(bmc: FakeBmc, changes: Partial<Parameters> = {}, wire = untouched) {
-  const world = createFakeWorld({ peers: { [`${ADDRESS}:623`]: (bytes) => bmc.hear(bytes).flatMap(wire) } });
+  const world = createFakeWorld({ peers: { [`${ADDRESS}:623`]: (bytes) => bmc.receive(bytes).flatMap(wire) } });
   const usual: Parameters = {
     addresses: [ADDRESS, OTHER],
     port: 623,

@@ -30,7 +30,7 @@ function contextWith(
   login: typeof COMMUNITY | typeof LOGIN = COMMUNITY,
   wire: Wire = (reply) => [reply],
 ) {
-  const world = createFakeWorld({ peers: { [`${ADDRESS}:161`]: (bytes) => device.hear(bytes).flatMap(wire) } });
+  const world = createFakeWorld({ peers: { [`${ADDRESS}:161`]: (bytes) => device.receive(bytes).flatMap(wire) } });
   const usual = { address: ADDRESS, port: 161, version: "1", answerTimeout: 1_000 } as const;
   const protocols = { authProtocol: "sha1", privacyProtocol: "aes" } as const;
   return world.context<Static<typeof pdu.spec.parameters>>({ ...usual, ...protocols, ...login });

@@ -175,7 +175,7 @@ testFenceDevice(ipmi, {
     const [first, second] = [new FakeBmc(), new FakeBmc()];
     const peers = { [`${BMCS[0]}:623`]: first, [`${BMCS[1]}:623`]: second };
     const world = createFakeWorld({
-      peers: Object.fromEntries(Object.entries(peers).map(([at, bmc]) => [at, (bytes) => bmc.hear(bytes)])),
+      peers: Object.fromEntries(Object.entries(peers).map(([at, bmc]) => [at, (bytes) => bmc.receive(bytes)])),
     });
     const { errorReplies, stateReplies } = first;
     return { world, power: (target) => (target === BMCS[0] ? first : second).power, errorReplies, stateReplies };
@@ -296,7 +296,7 @@ testFenceDevice(pdu, {
   targets: ["2,3", "outlet4"],
   world() {
     const device = new FakePdu();
-    const world = createFakeWorld({ peers: { "192.0.2.20:161": (bytes) => device.hear(bytes) } });
+    const world = createFakeWorld({ peers: { "192.0.2.20:161": (bytes) => device.receive(bytes) } });
     const outlets: Readonly<Record<string, readonly number[]>> = { "2,3": [1, 2], outlet4: [3] };
     const power = (target: string) => (outlets[target]?.some((at) => device.powers[at] === "on") ? "on" : "off");
     return { world, power, errorReplies: device.errorReplies, stateReplies: device.stateReplies };

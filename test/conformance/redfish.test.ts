@@ -64,7 +64,7 @@ test("of several systems, one has to be named", async () => {
   await assert.rejects(power(bmc, {}, `${ADDRESS}/Blade3`), /has no system "Blade3"/);
   await redfish.spec.setPower(`${ADDRESS}/Blade2`, "off", contextWith(bmc));
   assert.deepEqual(
-    bmc.outlets.names.map((name) => [name, bmc.outlets.truth(name)]),
+    bmc.outlets.names.map((name) => [name, bmc.outlets.actualPower(name)]),
     [
       ["Blade1", "on"],
       ["Blade2", "off"],

@@ -16,12 +16,7 @@ export interface Exported {
   readonly name: string;
   readonly file: string;
   readonly markdown: string;
-  readonly isDeprecated?: boolean;
-  /** What to use instead of each deprecated member. */
-  readonly deprecatedMembers?: readonly (readonly [name: string, advice: string])[];
 }
-
-const DEPRECATED = "**Deprecated.**";
 
 function read(file: string): Module {
   const text = readFileSync(file, "utf8");
@@ -34,7 +29,7 @@ function docOf({ text, comments }: Module, node: Node): string {
   const comment = comments.findLast(({ end }) => end <= node.start);
   if (comment === undefined || text.slice(comment.end, node.start).trim() !== "") return "";
   const lines = comment.value.split("\n").map((line) => line.replace(/^\s*\*? ?/, "").trimEnd());
-  return lines.join("\n").trim().replace("@deprecated", DEPRECATED);
+  return lines.join("\n").trim();
 }
 
 function codeOf({ text }: Module, start: number, end: number): string {
@@ -50,24 +45,9 @@ function inline(code: string): string {
   return line.includes("`") ? `\`\` ${line} \`\`` : `\`${line}\``;
 }
 
-function isDeprecated(module: Module, node: Node): boolean {
-  return docOf(module, node).includes(DEPRECATED);
-}
-
-function deprecatedMembersOf({ text }: Module, { start, end }: Node): [string, string][] {
-  const tags = text.slice(start, end).matchAll(/@deprecated (.+?)\s*\*\/\s*(?:readonly |get )?([\w$]+)/gs);
-  return [...tags].map(([, advice = "", name = ""]) => [name, advice.replace(/\s*\n\s*\* /g, " ")]);
-}
-
-/**
- * A list with an item for each member, the deprecated ones last. A member that is an object with documented members has
- * a list of its own.
- */
+/** A list with an item for each member. A member that is an object with documented members has a list of its own. */
 function membersOf(module: Module, members: readonly Node[], indent: string): string[] {
-  const rank = (member: Node) => Number(isDeprecated(module, member));
-  const sorted = members.toSorted((first, second) => rank(first) - rank(second));
-
-  return sorted.flatMap((member) => {
+  return members.flatMap((member) => {
     const code = codeOf(module, member.start, member.end);
     if (/^(#private|private )/.test(code)) return [];
     const doc = docOf(module, member).replaceAll("\n", " ");
@@ -105,15 +85,7 @@ export function exportsOf(file: string): Exported[] {
     if (statement.type !== "ExportNamedDeclaration") return [];
     const { declaration, source, specifiers } = statement;
     if (declaration !== null)
-      return [
-        {
-          name: nameOf(declaration),
-          file,
-          markdown: render(module, statement, declaration),
-          isDeprecated: isDeprecated(module, statement),
-          deprecatedMembers: deprecatedMembersOf(module, declaration),
-        },
-      ];
+      return [{ name: nameOf(declaration), file, markdown: render(module, statement, declaration) }];
     const names = specifiers.map(({ exported }) => spelled(exported));
     if (source === null) {
       const imported = module.program.body.flatMap((one) =>

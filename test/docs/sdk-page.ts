@@ -146,11 +146,11 @@ function topicOf(file: string): string {
 
 /** The core names come first, and the others by their file. */
 function moduleSection(module: Module): string {
-  const current = exportsOfModule(module).filter(({ isDeprecated }) => !isDeprecated);
+  const exports = exportsOfModule(module);
   const coreNames = module === MODULES[0] ? Object.keys(CORE_NAMES) : [];
-  const core = coreNames.flatMap((name) => current.filter((exported) => exported.name === name));
+  const core = coreNames.flatMap((name) => exports.filter((exported) => exported.name === name));
 
-  const all = current.filter((exported) => !core.includes(exported));
+  const all = exports.filter((exported) => !core.includes(exported));
   const files = [...new Set(all.map((one) => one.file))];
   const grouped = files.map((one) => all.filter((exported) => exported.file === one));
   const index = grouped.map((group) => {
@@ -159,23 +159,6 @@ function moduleSection(module: Module): string {
   });
   const table = `| topic | exports |\n|---|---|\n${index.join("\n")}`;
   return [`## ${module.name}`, module.summary, table, ...[core, ...grouped].flatMap(entries)].join("\n\n");
-}
-
-function deprecatedSection(): string {
-  const all = MODULES.flatMap(exportsOfModule);
-  const rows = all
-    .filter(({ isDeprecated }) => !isDeprecated)
-    .flatMap(({ name, deprecatedMembers = [] }) => {
-      const owner = name === "Capabilities" ? "ctx" : name;
-      return deprecatedMembers.map(([member, advice]) => `| \`${owner}.${member}\` | ${advice} |`);
-    });
-
-  return [
-    "## Deprecated names",
-    "These members and exports keep working, but new code should use their replacements.",
-    `| member | instead |\n|---|---|\n${rows.join("\n")}`,
-    ...entries(all.filter(({ isDeprecated }) => isDeprecated)),
-  ].join("\n\n");
 }
 
 function ruleTable(
@@ -208,7 +191,7 @@ export function sdkPage(): string {
 
 The SDK is the library with which plugins are written and tested. This page lists everything that it exports, and is generated from its types. To begin, read [Write a resource agent](../plugins/write-a-plugin.md) or [Write a fence driver](../plugins/write-a-fence-driver.md).
 
-[Core names](#core-names) · [One way](#one-way) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Modules](#modules) · [Globals](#globals) · [Conformance rules](#conformance-rules) · [Deprecated names](#deprecated-names)`;
+[Core names](#core-names) · [One way](#one-way) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Modules](#modules) · [Globals](#globals) · [Conformance rules](#conformance-rules)`;
   const sections = [
     coreSection(),
     ONE_WAY,
@@ -217,7 +200,6 @@ The SDK is the library with which plugins are written and tested. This page list
     modulesSection(),
     globalsSection(),
     rulesSection(),
-    deprecatedSection(),
   ];
   return `${[opening, ...sections].join("\n\n")}\n`;
 }

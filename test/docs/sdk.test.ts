@@ -23,16 +23,10 @@ test("it has every value that the SDK exports", () => {
   );
 });
 
-test("the core names come first, and the deprecated ones last, each with its better way", () => {
-  const [, exports = "", deprecated = ""] = page.split(/^## (?:systole\/sdk|Deprecated names)$/m);
-  const entriesOf = (section: string) => section.split(/^### /m).slice(1);
-  const names = entriesOf(exports).map((entry) => entry.split("\n")[0]);
+test("the core names come first", () => {
+  const [, exports = ""] = page.split(/^## systole\/sdk$/m);
+  const names = [...exports.matchAll(/^### (.+)$/gm)].map(([, name]) => name);
   assert.deepEqual(names.slice(0, Object.keys(CORE_NAMES).length), Object.keys(CORE_NAMES));
-
-  assert.doesNotMatch(exports, /^\*\*Deprecated/m);
-  assert.match(deprecated, /^### Shell$/m);
-  assert.match(deprecated, /^\| `ctx\.shell` \| Use `ctx\.\$`/m);
-  for (const entry of entriesOf(deprecated)) assert.match(entry, /^\*\*Deprecated\.\*\* Use `/m);
 });
 
 test("each define function and each capability has an example that uses it", () => {

@@ -16,7 +16,7 @@ import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
-import type { ByteDevice, HttpDevice } from "../../runtime/testing/devices/serve.ts";
+import type { HttpDevice, SocketDevice } from "../../runtime/testing/devices/serve.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
 import { reasonOf } from "./fence-harness.ts";
 
@@ -29,9 +29,9 @@ const SWITCH = {
   ...{ onText: ':"On"', offText: ':"Off"', onPath: "/", offPath: "/" },
 };
 
-async function serveUdp(device: ByteDevice, port: number, address = ADDRESS): Promise<void> {
+async function serveUdp(device: SocketDevice, port: number, address = ADDRESS): Promise<void> {
   const socket = createSocket("udp4", (bytes, from) => {
-    for (const reply of device.hear(Uint8Array.from(bytes))) socket.send(reply, from.port, from.address);
+    for (const reply of device.receive(Uint8Array.from(bytes))) socket.send(reply, from.port, from.address);
   });
   await once(socket.bind(port, address).unref(), "listening");
 }

@@ -102,7 +102,7 @@ export const ORIGINALS: Readonly<Record<PluginKind, Readonly<Record<string, Orig
         `world() {
     const [first, second] = [new FakeBmc(), new FakeBmc()];
     const world = createFakeWorld({
-      peers: { "192.0.2.7:623": (bytes) => first.hear(bytes), "192.0.2.8:623": (bytes) => second.hear(bytes) },
+      peers: { "192.0.2.7:623": (bytes) => first.receive(bytes), "192.0.2.8:623": (bytes) => second.receive(bytes) },
     });
     return { world, power: (target) => (target === "192.0.2.7" ? first : second).power };
   }`,
@@ -115,7 +115,7 @@ export const ORIGINALS: Readonly<Record<PluginKind, Readonly<Record<string, Orig
         'targets: ["1", "2"]',
         `world() {
     const device = new FakePdu();
-    const world = createFakeWorld({ peers: { "192.0.2.7:161": (bytes) => device.hear(bytes) } });
+    const world = createFakeWorld({ peers: { "192.0.2.7:161": (bytes) => device.receive(bytes) } });
     return { world, power: (target) => device.powers[Number(target) - 1] ?? "on" };
   }`,
       ],

@@ -17,7 +17,7 @@ const OPTIONS = [
     "--skipLibCheck",
   ],
   ...["--target", "es2023", "--module", "nodenext", "--moduleResolution", "nodenext", "--allowImportingTsExtensions"],
-  ...["--strict", "--exactOptionalPropertyTypes"],
+  ...["--strict", "--exactOptionalPropertyTypes", "--stripInternal"],
 ];
 
 const RELATIVE_IMPORT = /(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g;
@@ -63,6 +63,7 @@ function emitRuntimeTypes(compiler, root, folder, outDir) {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,
+    stripInternal: true,
     rootDir: root,
     outDir,
   };

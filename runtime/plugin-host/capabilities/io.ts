@@ -13,7 +13,7 @@ import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
 /** The I/O capabilities of a call. All exist whatever the manifest declares, and each checks the grants. */
 export interface HostIo {
-  readonly fs: Required<FileReader & FileWriter>;
+  readonly fs: FileReader & FileWriter;
   readonly spawn: Spawn;
   readonly shell: Shell;
   readonly http: Http;

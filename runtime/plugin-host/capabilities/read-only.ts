@@ -14,7 +14,7 @@ function refused(capability: string): () => Promise<never> {
 export function readOnlyContext(context: HostContext): HostContext {
   const { state, daemon, attributes, record, processes, schedule, promotionScore } = context;
   const write = refused("ctx.fs to write");
-  const writers: Required<FileWriter> = {
+  const writers: FileWriter = {
     writeText: write,
     writeBytes: write,
     remove: write,

@@ -17,6 +17,7 @@ import { digestOf } from "./digest.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { buildProblem } from "./own-file.ts";
 import { PROVIDED } from "./provided.ts";
+import { describeRemovedCall } from "./removed-methods.ts";
 import { ENTRY_FILE, isDependency, Resolver } from "./resolver.ts";
 import type { PackageSource } from "./source.ts";
 import { withSourceMap } from "./source-map.ts";
@@ -153,6 +154,10 @@ async function findNeeds(source: PackageSource, options: BundleOptions): Promise
   }
 
   const code = outputFiles?.[0]?.text ?? "";
+  const removedCall = describeRemovedCall(code);
+  if (removedCall !== undefined)
+    throw new PluginError("plugin-syntax", `Plugin ${source.shown} does not compile: ${removedCall}`);
+
   const dollar = mangleCache?.["$"] !== undefined;
   // Any use of esbuild's `__require`, other than its definition and the wrappers of provided.ts for Node.js modules.
   const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);

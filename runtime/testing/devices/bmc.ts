@@ -91,11 +91,6 @@ export class FakeBmc {
     return this.#respond(this.#keys, request.payload);
   }
 
-  /** @deprecated Use `receive`. */
-  hear(bytes: Uint8Array): readonly Uint8Array[] {
-    return this.receive(bytes);
-  }
-
   /** Answers a chassis command of the session with this completion code and data, without executing it. */
   #refuse(bytes: Uint8Array, response: readonly number[]): Uint8Array | undefined {
     const message = this.#keys && decodeSessionDatagram(this.#keys, SESSION_ID, bytes)?.payload;

@@ -14,9 +14,6 @@ export interface DeviceFaults {
   readonly delayMs?: number;
 }
 
-/** @deprecated Use `DeviceFaults`. */
-export type Trouble = DeviceFaults;
-
 /** The outlets of one device. All are on initially. */
 export class Outlets {
   faults: DeviceFaults = {};
@@ -69,23 +66,5 @@ export class Outlets {
     const dueMs = nowMs() + ms;
     this.#pending.push({ name: this.faults.wrongOutlet === true ? next : name, want, isDue: () => nowMs() >= dueMs });
     return true;
-  }
-
-  /** @deprecated Use `faults`. */
-  get trouble(): DeviceFaults {
-    return this.faults;
-  }
-  set trouble(faults: DeviceFaults) {
-    this.faults = faults;
-  }
-
-  /** @deprecated Use `actualPower`. */
-  truth(name: string): "on" | "off" | undefined {
-    return this.actualPower(name);
-  }
-
-  /** @deprecated Use `reportedPower`. */
-  reads(name: string): "on" | "off" | undefined {
-    return this.reportedPower(name);
   }
 }

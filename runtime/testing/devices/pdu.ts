@@ -94,11 +94,6 @@ export class FakePdu {
     return this.#user === undefined ? this.#receiveCommunity(parts) : this.#receiveUser(parts);
   }
 
-  /** @deprecated Use `receive`. */
-  hear(bytes: Uint8Array): readonly Uint8Array[] {
-    return this.receive(bytes);
-  }
-
   get #offValue(): Uint8Array {
     return numberItem(this.#model.state.off);
   }

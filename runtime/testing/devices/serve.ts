@@ -17,12 +17,6 @@ export interface SocketDevice {
   receive(bytes: Uint8Array): readonly Uint8Array[];
 }
 
-/** @deprecated Use `SocketDevice`. */
-export interface ByteDevice {
-  readonly outlets?: Outlets;
-  hear(bytes: Uint8Array): readonly Uint8Array[];
-}
-
 /** A device with an HTTP API. */
 export interface HttpDevice {
   readonly outlets?: Outlets;
@@ -60,16 +54,11 @@ function afterDelay({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void
   else answer();
 }
 
-/** Passes bytes to the device. The deprecated `hear` is preferred, because a user's subclass may still override it. */
-function respond(device: SocketDevice | ByteDevice, bytes: Uint8Array): readonly Uint8Array[] {
-  return "hear" in device ? device.hear(bytes) : device.receive(bytes);
-}
-
 /** Serves a device over UDP. It gets a copy of each datagram. */
-export async function serveUdp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
+export async function serveUdp(device: SocketDevice): Promise<ServedDevice> {
   const socket = createSocket("udp4");
   socket.on("message", (bytes, from) => {
-    const responses = respond(device, Uint8Array.from(bytes));
+    const responses = device.receive(Uint8Array.from(bytes));
     afterDelay(device, () => {
       for (const answer of responses) socket.send(answer, from.port, from.address);
     });
@@ -84,12 +73,12 @@ export async function serveUdp(device: SocketDevice | ByteDevice): Promise<Serve
 }
 
 /** Serves a device over TCP, chunk by chunk. */
-export async function serveTcp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
+export async function serveTcp(device: SocketDevice): Promise<ServedDevice> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket.on("close", () => sockets.delete(socket)).on("error", () => socket.destroy()));
     socket.on("data", (bytes) => {
-      const responses = respond(device, Uint8Array.from(bytes));
+      const responses = device.receive(Uint8Array.from(bytes));
       afterDelay(device, () => {
         for (const answer of responses) socket.write(answer);
       });

@@ -7,13 +7,13 @@ import { connect } from "node:net";
 import { test } from "node:test";
 import { conformFenceDevice, createFakeWorld, findingsIn } from "systole/sdk/testing";
 import {
+  type DeviceFaults,
   FakeBmc,
   FakeHttpSwitch,
   FakePdu,
   serveHttp,
   serveTcp,
   serveUdp,
-  type Trouble,
   testCluster,
 } from "systole/testing";
 import dummy from "../../../plugins/agents/dummy.ts";
@@ -53,15 +53,15 @@ test("a switch responds over HTTP, late or not at all", async (t) => {
   assert.equal((await fetch(`${url}/n9`, { headers })).status, 404);
   await fetch(`${url}/n1`, { method: "PUT", headers, body: "off" });
   assert.equal(await (await fetch(`${url}/n1`, { headers })).text(), "off");
-  assert.deepEqual([device.outlets.truth("n1"), device.outlets.truth("n2")], ["off", "on"]);
-  device.outlets.trouble = { delayMs: 30 };
+  assert.deepEqual([device.outlets.actualPower("n1"), device.outlets.actualPower("n2")], ["off", "on"]);
+  device.outlets.faults = { delayMs: 30 };
   assert.equal((await fetch(`${url}/n2`, { headers })).status, 200);
-  device.outlets.trouble = { silent: true };
+  device.outlets.faults = { silent: true };
   await assert.rejects(fetch(`${url}/n2`, { headers }), /fetch failed/);
 });
 
 test("a fake responds to bytes over TCP", async (t) => {
-  const served = await serveTcp({ hear: (bytes) => [Uint8Array.from(bytes).reverse()] });
+  const served = await serveTcp({ receive: (bytes) => [Uint8Array.from(bytes).reverse()] });
   t.after(() => served.close());
   const socket = connect(served.port, served.address);
   t.after(() => socket.destroy());
@@ -75,11 +75,11 @@ test("each fault behaves as named", () => {
    * Switches outlet 1 off. Returns whether the PDU accepted that, what it reads for outlet 1, and the real power of
    * outlets 1 and 2.
    */
-  const after = (trouble: Trouble) => {
+  const after = (trouble: DeviceFaults) => {
     const { outlets } = new FakePdu();
-    outlets.trouble = trouble;
+    outlets.faults = trouble;
     const done = outlets.switch("1", "off");
-    return [done, outlets.reads("1"), outlets.truth("1"), outlets.truth("2")];
+    return [done, outlets.reportedPower("1"), outlets.actualPower("1"), outlets.actualPower("2")];
   };
   assert.deepEqual(after({}), [true, "off", "off", "on"]);
   assert.deepEqual(after({ refuses: true }), [false, "on", "on", "on"]);
@@ -89,15 +89,15 @@ test("each fault behaves as named", () => {
 
 const parameters = { url: "http://127.0.0.1:8443", password: "secret" };
 
-function switchWorld(names: readonly string[], trouble: Trouble) {
+function switchWorld(names: readonly string[], trouble: DeviceFaults) {
   const device = new FakeHttpSwitch(names, "secret");
-  device.outlets.trouble = trouble;
+  device.outlets.faults = trouble;
   const urls = device.urls("http://127.0.0.1:8443/plugs");
-  return { world: createFakeWorld({ urls }), power: (name: string) => device.outlets.truth(name) ?? "on" };
+  return { world: createFakeWorld({ urls }), power: (name: string) => device.outlets.actualPower(name) ?? "on" };
 }
 
 test("the kit detects a device that misreports", async () => {
-  const rulesWith = async (trouble: Trouble) => {
+  const rulesWith = async (trouble: DeviceFaults) => {
     const world = () => switchWorld(["victim", "bystander"], trouble);
     return findingsIn(await conformFenceDevice(powerSwitch, { parameters, world })).map(({ rule }) => rule);
   };
@@ -111,8 +111,8 @@ test("a cluster whose switch refuses does not start the services of a lost node 
   const { plugin: device } = await loadAsNode(powerSwitch, powerSwitch.spec.power);
   const fencing = { device, parameters, world };
   const cluster = await testCluster({ resources: { web: { agent: dummy, prefers: "n1" } }, fencing });
-  cluster.cut("n1");
-  await cluster.pass(60_000);
+  cluster.isolate("n1");
+  await cluster.advance(60_000);
   assert.equal(cluster.isOn("n1"), true);
   assert.deepEqual(cluster.world("web", "n2").daemon() ?? cluster.world("web", "n3").daemon(), undefined);
 });

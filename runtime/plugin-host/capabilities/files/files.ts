@@ -252,7 +252,7 @@ async function changeOwner(grants: PathGrants, path: string, { user, group }: Fi
   });
 }
 
-export function grantedFiles(grants: PathGrants): Omit<Required<FileReader & FileWriter>, keyof SystemCalls> {
+export function grantedFiles(grants: PathGrants): Omit<FileReader & FileWriter, keyof SystemCalls> {
   const allSeries = new WriteSeries();
   return {
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),

@@ -324,3 +324,27 @@ test("an import map allows nothing that an import may not name", async () => {
     assert.ok(text.startsWith(code), text);
   }
 });
+
+const UNIT = 'import { SystemdUnit } from "systole/sdk"; const unit = new SystemdUnit("a.service", {});';
+const CLIENT = 'import { connectUdp } from "systole/sdk"; const peer = await connectUdp({}, {});';
+
+test("a call of a method that the SDK no longer has is refused, with its replacement", async () => {
+  for (const [source, expected] of [
+    [
+      `${UNIT} export default () => unit.prepareStop();`,
+      /^plugin-syntax: .*`prepareStop` of `SystemdUnit`.* Use `stop`/,
+    ],
+    [`${CLIENT} export default () => peer.tell(1);`, /`tell` of `connectUdp`.* Use `send`/],
+    [`${CLIENT} export default () => peer.ask({ ask: () => 1, read: () => 2 });`, /`ask` .* Use `request`/],
+  ] as const)
+    assert.match(await refusal(source), expected);
+});
+
+test("a plugin may have a method of such a name itself", async () => {
+  for (const source of [
+    `${UNIT} class Own { prepareStop() {} } export default () => new Own().prepareStop(unit);`,
+    `${CLIENT} const own = { ask: () => peer.request({}), read() {} }; export default () => own.ask();`,
+    "export default (lock) => lock.release();",
+  ])
+    await bundle(makeDirectory({ "index.ts": source }));
+});
