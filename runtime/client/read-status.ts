@@ -1,6 +1,4 @@
 // Reads the cluster status without the CIB, which in a large cluster is more than ten times as long.
-//
-// The assessment (`readiness`) is the cluster's continual evaluation of whether each service could fail over.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterStatus } from "../model/status/schema.ts";

@@ -1,9 +1,6 @@
 // The plugins that a configuration file pins to a digest: what has to change in the plugin lock for them, and the pins
 // that an export writes. This module only bundles a plugin. To describe it, the node runs its code in the sandbox,
 // without permissions, and only if it has the pinned digest.
-//
-// The plugin lock is the list in the CIB of the plugins that were added to the cluster, with their digests and granted
-// permissions (grants).
 
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";

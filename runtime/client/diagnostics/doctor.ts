@@ -1,7 +1,4 @@
 // Collects all facts about a cluster, and lists its problems.
-//
-// The assessment (`readiness`) is the cluster's continual evaluation of whether each service could fail over. It is
-// current if it is about the present state.
 
 import { type Facts, problemsIn } from "../../advice/checks/all.ts";
 import { configurationDiagnostics } from "../../advice/checks/configuration/list.ts";

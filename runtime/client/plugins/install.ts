@@ -1,8 +1,7 @@
 // Adds, updates, approves, rolls back, removes and verifies the plugins in the cluster's plugin lock.
 //
-// The lock is the list in the CIB of the added plugins, with their digests and granted permissions (grants). A drop-in
-// is a plugin file in a node's drop-in directory, which the node offers for approval. A trial runs a new version beside
-// the installed one on every node (trial.ts).
+// A drop-in is a plugin file in a node's drop-in directory, which the node offers for approval. A trial runs a new
+// version beside the installed one on every node (trial.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";

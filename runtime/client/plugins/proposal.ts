@@ -2,8 +2,8 @@
 // review for the operator, a step that runs the tests and asks for approval, and an edit. The `plugin` commands and
 // `config apply` share them.
 //
-// The lock is the list in the CIB of the added plugins, with their digests and granted permissions (grants). Traits are
-// facts that a plugin declares about itself, which are recorded in the CIB with its entry. The tests are in trial.ts.
+// Traits are facts that a plugin declares about itself, which are recorded in the CIB with its entry. The tests are in
+// trial.ts.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EditResult } from "../../model/edits/plan.ts";

@@ -1,8 +1,5 @@
 // Creates instances. An instance is a plugin bound to one resource or device: it has the parameters, the grants that
 // follow from them, a tagged log, and the secrets to redact.
-//
-// A grant is an approved permission of the manifest, with the parameters filled in. ../README.md defines the other
-// terms.
 
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../sdk/mod.ts";

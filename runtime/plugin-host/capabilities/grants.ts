@@ -1,5 +1,4 @@
-// The permission check. A grant is a permission of the manifest that the operator has approved, with the instance's
-// parameters filled in. Every capability calls `check` before it acts, and no other code decides. The matcher is in
+// The permission check. Every capability calls `check` before it acts, and no other code decides. The matcher is in
 // sdk/grants/.
 
 import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";

@@ -2,9 +2,6 @@
 // on its device.
 //
 // Source: blkid(8).
-//
-// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
-// could take over (docs/internals/file-surveys.md).
 
 import { given } from "../../kernel/objects.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";

@@ -1,7 +1,4 @@
 // Finds the files that the settings and scripts of a system service name. No format is known, so it looks for paths.
-//
-// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
-// could take over (docs/internals/file-surveys.md).
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";

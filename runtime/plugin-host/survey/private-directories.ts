@@ -1,7 +1,4 @@
 // Finds the directories whose file names read-only users must not learn from a survey.
-//
-// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
-// could take over (docs/internals/file-surveys.md).
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { SurveyedFile } from "../../model/records/preflight/survey.ts";

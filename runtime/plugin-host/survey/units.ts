@@ -1,9 +1,6 @@
 // Finds the files of a systemd unit or an init script, and checks that a unit has those without which it cannot start.
 //
 // Sources: systemctl(1), systemd.exec(5), and the output of systemd 252.
-//
-// A survey is one node's list of the files of a resource. The lists of the nodes are compared to tell whether a standby
-// could take over (docs/internals/file-surveys.md).
 
 import { basename, resolve } from "node:path";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";

@@ -1,8 +1,5 @@
 // Helpers for plugin lock entries: formats them, checks a manifest against one, and restricts the manifest to the
 // granted permissions.
-//
-// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
-// permissions.
 
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
 import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";

@@ -1,7 +1,4 @@
 // Verifies the plugins of a cluster's lock outside a node, from the bundles in its state directory.
-//
-// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
-// permissions.
 
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";

@@ -1,7 +1,6 @@
 // Types for offering, testing and verifying the plugins of the cluster's lock.
 //
-// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
-// permissions. A "proof" is the verdict of testing a new version beside the current one.
+// A "proof" is the verdict of testing a new version beside the current one.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { PluginDescription, PluginOffer, PluginProof, PluginVerification } from "../../model/plugins/schema.ts";

@@ -1,7 +1,4 @@
 // `systole plugin verify`: checks a locked plugin on this node from scratch.
-//
-// The plugin lock is the list in the CIB of the plugins that the cluster has agreed on, with their digests and approved
-// permissions.
 
 import type { PluginFinding, PluginVerification } from "../../model/plugins/schema.ts";
 import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../model/records/plugin-lock.ts";

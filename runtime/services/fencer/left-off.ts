@@ -1,8 +1,7 @@
 // Decides which power supplies are switched on after a fence, and tracks those that a failed level has left off.
 //
 // Suppose that a level switches supply A off, and then fails on supply B. A is left off. If a later level reboots the
-// node, A is switched on too. Otherwise the fence's message tells the operator about A. A level is a list of devices
-// that must all succeed (README.md).
+// node, A is switched on too. Otherwise the fence's message tells the operator about A.
 
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { FenceDevice } from "./device.ts";

@@ -1,5 +1,4 @@
-// Selects the fencing levels that are usable now, and merges fence requests. A level is a list of devices that must all
-// succeed. README.md has the other terms.
+// Selects the fencing levels that are usable now, and merges fence requests.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";

@@ -1,5 +1,5 @@
 // Decides which changes of the readiness assessment are worth an event and an alert: a new fault, and the end of the
-// last one. A fault is a problem that endangers a failover (docs/internals/forecast.md).
+// last one.
 
 import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
 import type { RiskChange } from "../../../services/alerts/events.ts";

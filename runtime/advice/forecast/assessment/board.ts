@@ -1,8 +1,6 @@
 // Holds the latest readiness assessment that this node has received. Each node decides for itself whether that is still
 // current, so no stale verdict remains if the assessing node is lost or slow. The faults stay until the next
 // assessment.
-//
-// A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";

@@ -3,8 +3,6 @@
 //
 // Time alone confirms nothing, because the nodes' lists of files differ in age. A fault is confirmed if it is still
 // there after ROLLOUT_MS and a renewal, in which all nodes list their files again.
-//
-// A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import { FAILOVER_FAILS, MISSING_FILE } from "../../../model/status/fault-codes.ts";
 import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";

@@ -1,7 +1,5 @@
 // Asks each member once for the faults of the readiness assessment that it knows. Faults are kept only in memory. A
 // node that restarts would otherwise forget them, and if it became the coordinator, it would clear them on all nodes.
-//
-// A fault is a problem that endangers a failover (docs/internals/forecast.md).
 
 import type { NodeId, View } from "../../../kernel/membership/view.ts";
 import type { Fault } from "../../../model/status/readiness-schema.ts";

@@ -1,6 +1,5 @@
-// One node's copy of the availability record: a bounded set of marks. A mark is one observation, such as that an
-// instance went down (model/records/availability/marks.ts). The content of the set depends only on which marks were
-// added, not on their order.
+// One node's copy of the availability record: a bounded set of marks. The content of the set depends only on which
+// marks were added, not on their order.
 
 import { instanceKey, type Mark } from "../../../model/records/availability/marks.ts";
 import { checksumOf } from "../../../model/values/checksum.ts";

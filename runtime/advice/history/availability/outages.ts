@@ -1,9 +1,8 @@
 // Derives the outages of each service, the periods in which no instance serves, while replay.ts reads the marks of the
 // availability record.
 //
-// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts). Neither end of
-// an outage is known exactly: the service went down between `lastGoodEpochMs` and `downEpochMs`, and came back between
-// `lastDownEpochMs` and `endEpochMs`. An outage without an incident is planned.
+// Neither end of an outage is known exactly: the service went down between `lastGoodEpochMs` and `downEpochMs`, and
+// came back between `lastDownEpochMs` and `endEpochMs`. An outage without an incident is planned.
 
 import { given } from "../../../kernel/objects.ts";
 import { instanceKey, type MarkOf } from "../../../model/records/availability/marks.ts";

@@ -1,8 +1,6 @@
 // Keeps the replay (replay.ts) of the availability record's marks up to date. A node asks for it after every change,
 // and replaying a full record each time would leave megabytes of garbage. So the replay continues where it was, unless
 // a new mark alters the past.
-//
-// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts).
 
 import type { Mark } from "../../../model/records/availability/marks.ts";
 import type { AvailabilityRecord, RecordedFault } from "../../../model/records/availability/record.ts";

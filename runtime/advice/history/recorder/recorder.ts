@@ -1,8 +1,7 @@
 // Keeps the availability record of a running node. It connects three parts to the node's host: the witness, which turns
 // what the node observes into marks; the replica, which exchanges marks with the members; and the file.
 //
-// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts). See "The
-// availability record" in docs/internals/replicated-state.md.
+// See "The availability record" in docs/internals/replicated-state.md.
 
 import { uptime } from "node:os";
 import { MAX_MARK_TEXT, type Mark } from "../../../model/records/availability/marks.ts";

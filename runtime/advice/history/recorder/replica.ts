@@ -1,8 +1,8 @@
 // This node's copy of the availability record. It sends its new marks to the members, and compares copies with them
 // after each change of the view.
 //
-// A mark is one observation, such as that an instance went down (model/records/availability/marks.ts). Copies merge by
-// union. A digest has a checksum for each day, so a comparison transfers only the days that differ (mark-set.ts).
+// Copies merge by union. A digest has a checksum for each day, so a comparison transfers only the days that differ
+// (mark-set.ts).
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { Mark } from "../../../model/records/availability/marks.ts";

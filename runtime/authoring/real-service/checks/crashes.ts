@@ -1,7 +1,4 @@
 // Checks that kill the service or its main process, and watch for its return.
-//
-// Each key names a rule of `systole conform --real`. A "part" of the service is a process, an address or a mount, and
-// `lasting` waits briefly for parts to go away, and returns those that stay (../service.ts).
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";

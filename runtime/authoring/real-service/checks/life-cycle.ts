@@ -1,7 +1,4 @@
 // Checks with a healthy service: probes, starts, stops, their repetition, and a restart of the plugin.
-//
-// Each key names a rule of `systole conform --real`. A "part" of the service is a process, an address or a mount, and
-// `lasting` waits briefly for parts to go away, and returns those that stay (../service.ts).
 
 import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";

@@ -1,5 +1,5 @@
-// Checks of the promoted role, in a cluster of one node. Each key names a rule of `systole conform --real`. `operate`
-// acts and reads the result back, as the cluster does, while `call` only calls the agent's function (../resource.ts).
+// Checks of the promoted role, in a cluster of one node. `operate` acts and reads the result back, as the cluster does,
+// while `call` only calls the agent's function (../resource.ts).
 
 import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";

@@ -1,5 +1,5 @@
 // Checks that alter what the agent gets from the real service and its tools, with the "distortions" of
-// ../distortions.ts. Each key names a rule of `systole conform --real`.
+// ../distortions.ts.
 
 import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";

@@ -1,9 +1,8 @@
 // Collects the evidence of what a candidate process has in common with a target, which is a daemon's declared command
 // (target.ts). rule.ts draws the conclusion.
 //
-// A copy is a process that runs the daemon's service, whoever has started it. `Evidence` in rule.ts explains each
-// value, and docs/reference/daemon-copies.md has the rules. Files are compared by their identity (`Files.identify`)
-// instead of their path, because the process may see other mounts than the node.
+// `Evidence` in rule.ts explains each value, and docs/reference/daemon-copies.md has the rules. Files are compared by
+// their identity (`Files.identify`) instead of their path, because the process may see other mounts than the node.
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";

@@ -1,7 +1,5 @@
 // Resolves the declaration of a daemon into targets: the commands and files by which its copies are recognised. A
 // wrapper script gives one target for itself, and one for the command that it executes.
-//
-// A copy is a process that runs the daemon's service, whoever has started it (docs/reference/daemon-copies.md).
 
 import { basename, dirname, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";

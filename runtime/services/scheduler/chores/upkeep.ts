@@ -1,9 +1,8 @@
 // Upkeep of the status section: outdated fail counts, history and locks are removed, and the maintenance of remote
 // nodes is recorded.
 //
-// A fact is what is known of an instance on one node. `reachable` are the nodes that can execute operations now, and
-// `lasting` those that can after the steps. `isKeptUp` is false for a node that is being emptied by standby or
-// shutdown.
+// `reachable` are the nodes that can execute operations now, and `lasting` those that can after the steps. `isKeptUp`
+// is false for a node that is being emptied by standby or shutdown.
 
 import type { Fact, Instance } from "../observe/state.ts";
 import type { Chore } from "./chore.ts";

@@ -1,7 +1,7 @@
 // Reads the histories of a set of nodes into the facts of instances, and notes what they imply for those nodes.
 //
-// A fact is what one node's history says of one instance (state.ts). A reading is a fact that is not yet bound to its
-// instance, and a home is the configured primitive that it belongs to. `distrust` marks a node for fencing.
+// A reading is a fact that is not yet bound to its instance, and a home is the configured primitive that it belongs to.
+// `distrust` marks a node for fencing.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize, NONE } from "../../../kernel/objects.ts";

@@ -1,6 +1,4 @@
 // What follows from all of an instance's facts together: where it is active, and whether the cluster may touch it.
-//
-// An instance is one copy of a primitive, and a fact is what one node's history says of it (state.ts).
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";

@@ -1,7 +1,6 @@
 // The state of remote and guest nodes, which follows from that of their connection and their host.
 //
-// A link is the connection resource of such a node and, for a guest, its machine or container (the host). The owner is
-// the member that runs the connection. `distrust` marks a node for fencing.
+// `distrust` marks a node for fencing.
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { isLost } from "../../../model/cib/remote-nodes.ts";

@@ -1,8 +1,5 @@
 // What the coordinator records of the session with a remote or guest node. A status without that record, such as
 // Pacemaker's, gets the one that its histories imply. No other part of the scheduler can tell the two apart.
-//
-// The owner of a session is the member that runs the node's connection resource. A fact is what one node's history says
-// of that resource.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";

@@ -3,7 +3,7 @@
 //
 //   announcement -> pre-notifications -> entry -> steps -> completion -> post-notifications -> exit
 //
-// A scope is an instance, group, clone or bundle (scopes.ts). A barrier is a task that does nothing but join edges.
+// A barrier is a task that does nothing but join edges.
 
 import { append, NONE } from "../../../kernel/objects.ts";
 import type { Event, Verb } from "../compile/cluster.ts";

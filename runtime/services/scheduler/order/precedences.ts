@@ -1,7 +1,6 @@
 // Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
 //
-// A scope is an instance, group, clone or bundle (scopes.ts). A phase is all its steps of one verb, such as its starts
-// (phases.ts).
+// A phase is all the steps of a scope that have one verb, such as its starts (phases.ts).
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { activates, type Ordering, type Verb } from "../compile/cluster.ts";

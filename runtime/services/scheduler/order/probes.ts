@@ -1,7 +1,7 @@
 // The order of probes. Their results may overturn the plan, so they come before the steps that they could change.
 //
-// A scope is an instance, group, clone or bundle (scopes.ts), and a pool is the copies of a clone. A precedence says
-// that one scope starts or stops before another (precedences.ts). `draft.link(a, b)` makes b wait for a.
+// A precedence says that one scope starts or stops before another (precedences.ts). `draft.link(a, b)` makes b wait for
+// a.
 
 import { append, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import { activates } from "../compile/cluster.ts";

@@ -1,8 +1,5 @@
 // The order of placement: connections first, then by priority, and every primary before its dependents. The result is a
 // list of tasks, which place.ts carries out.
-//
-// A bond is a colocation, written or implied, by which a dependent follows a primary. A party is an instance, or a
-// clone or bundle as a whole. See "Terms" in ../README.md.
 
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";

@@ -1,8 +1,5 @@
 // The board: the working state of one placement. It has each party's sheet of scores so far, the decisions made, and
 // the capacity that they have used up.
-//
-// A party is an instance, or a clone or bundle as a whole. Its sheet lists the terms, or contributions, of its score on
-// each node. A bond is a colocation, written or implied. See "Terms" in ../README.md.
 
 import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";

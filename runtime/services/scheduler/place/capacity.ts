@@ -1,7 +1,4 @@
 // Utilization: which nodes have room for an instance, and which has the most.
-//
-// A sheet lists the terms of the scores of an instance. A bond is a colocation, written or implied. See "Terms" in
-// ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node } from "../observe/state.ts";

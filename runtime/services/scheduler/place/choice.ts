@@ -1,7 +1,4 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
-//
-// The sheet is the list of the terms that make up those scores, and the board is the state of the whole placement. See
-// "Terms" in ../README.md.
 
 import { compareText } from "../../../model/values/text.ts";
 import { isFrozenPartition, runningRoleOf } from "../observe/queries.ts";

@@ -1,7 +1,4 @@
 // Colocation from the dependent's side: the terms by which it follows a primary that has been placed.
-//
-// A bond is a colocation, written or implied. A term is one contribution to the scores of the nodes, and a row is one
-// copy of the primary. See "Terms" in ../README.md.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";

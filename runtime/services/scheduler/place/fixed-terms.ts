@@ -1,8 +1,5 @@
 // Fixed terms: the scores that do not depend on where other resources are placed. They come from locations, tickets,
 // node health, stickiness, failures, locks and data. Each party's sheet starts with them.
-//
-// A party is an instance, or a clone or bundle as a whole. Its sheet is the list of its terms. See "Terms" in
-// ../README.md.
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";

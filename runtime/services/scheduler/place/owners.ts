@@ -1,7 +1,7 @@
 // The members that may own a remote or guest node. A connection runs nothing on its member, so standby and maintenance
 // only make that member the last choice.
 //
-// The owner is the member that runs the node's connection resource. `closureTerms` are the bans of unavailable nodes.
+// `closureTerms` are the bans of unavailable nodes.
 
 import { membersAmong, remoteNodeOf } from "../observe/queries.ts";
 import type { Instance, Link, Node } from "../observe/state.ts";

@@ -1,7 +1,4 @@
 // The choice of the promoted instances of a clone or bundle, once all its instances have their nodes.
-//
-// A row is one copy of the clone, or one replica, and its lead is the instance that has chosen its node. A term is one
-// contribution to a score. See "Terms" in ../README.md.
 
 import { flatMap } from "../../../kernel/objects.ts";
 import type { Pool } from "../../../model/cib/pools.ts";

@@ -1,8 +1,7 @@
 // Lowers a mandatory ordering to dependencies between the instances that it concerns. For "order db then web", db is
 // the base, which lies beneath, and web is its user.
 //
-// dependency.ts explains the kinds of dependency, such as "required" and "repeated". A row is the instances of one
-// primitive, group, copy or replica.
+// dependency.ts explains the kinds of dependency, such as "required" and "repeated".
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";

@@ -1,7 +1,6 @@
 // Checks that a plan breaks no mandatory constraint, and no node's capacity.
 //
-// Each check yields an objection for each operation that breaks its rule. A "change" is one such operation on one node,
-// and a "unit" is the instance that it acts on, or all copies of an anonymous clone (course.ts).
+// Each check yields an objection for each operation that breaks its rule.
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";

@@ -1,7 +1,6 @@
 // Checks that at no point of a plan a resource has too many copies or primaries, or is recovered before its fence.
 //
-// A "unit" is an instance, or all copies of an anonymous clone, with its nodes `before` and `after` the plan. A
-// "change" is one operation on a unit (course.ts). A `distrusted` node is unclean.
+// A `distrusted` node is unclean.
 
 import { isAnonymous, lacksQuorum, requiresFencing } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";

@@ -1,7 +1,4 @@
 // Checks that the cluster may act at all: on that node, with its quorum and tickets, and on that resource.
-//
-// A "change" is one operation of the plan, and a "unit" is the instance that it acts on, or all copies of an anonymous
-// clone (course.ts).
 
 import { isWithheld } from "../compile/tickets.ts";
 import { isOffLimits, lacksQuorum } from "../observe/queries.ts";

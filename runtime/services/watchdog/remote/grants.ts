@@ -1,8 +1,5 @@
 // Renews the watchdog leases of remote nodes. Two members grant leases, the coordinator and one other, so that no
 // single failure ends a lease. Only the coordinator arms and disarms watchdogs, and records promises.
-//
-// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
-// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import { sanitizeMessage } from "../../../kernel/cib/content.ts";
 import type { Element } from "../../../kernel/cib/element.ts";

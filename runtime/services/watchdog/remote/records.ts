@@ -1,7 +1,4 @@
 // Reads and writes what the cluster records about the watchdogs and the fences of remote nodes.
-//
-// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
-// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import { applyEdits } from "../../../kernel/cib/edits.ts";
 import { type Element, element } from "../../../kernel/cib/element.ts";

@@ -1,7 +1,4 @@
 // The watchdogs of remote nodes, as one member sees them: the leases that it grants, and the fences that it waits for.
-//
-// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
-// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";

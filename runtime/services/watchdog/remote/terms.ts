@@ -1,8 +1,5 @@
 // Decides what a member answers to a remote node's request for a lease, and what the cluster records about its
 // watchdog.
-//
-// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
-// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import { deviceTimeoutMs, isLeaseLongEnough, leaseMs, leastTotalMs } from "../../../kernel/watchdog/types.ts";
 import type { WatchdogUse } from "../../../model/watchdog.ts";

@@ -2,9 +2,6 @@
 //
 // For that, each member of the view must have confirmed that it grants the node no lease, and each member that has left
 // the view must be known to be off.
-//
-// A lease lets the node run services for a limited time. Its promise is the record that it resets itself when the lease
-// ends ("The watchdog lease" in docs/internals/remote-nodes.md).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";

@@ -1,6 +1,4 @@
 // Selects, from an assignment's terms, the reasons why an instance is on one node, not on another, or nowhere.
-//
-// A term is one contribution to the scores of the nodes, such as that of a location. See "Terms" in ../../README.md.
 
 import { flatMap } from "../../../../kernel/objects.ts";
 import { addScores, formatScore, INFINITY } from "../../../../model/values/score.ts";
