@@ -1,6 +1,7 @@
 // Uploads a bundle to the connected node for inspection, and derives its entry for the plugin lock.
 
 import { given } from "../../kernel/objects.ts";
+import { STRICT_PLUGINS_LEVEL, strictnessWarning } from "../../model/plugins/strictness.ts";
 import { isLockable, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -27,7 +28,18 @@ export async function offerBundle(connection: Connection, signed: SignedBundle):
   if (offered.signature.policy === "require" && offered.signature.problem !== undefined) {
     throw refused("plugin-signature", `Refused, nothing was changed: ${offered.signature.problem}`);
   }
-  return offered;
+  const isWarned = (connection.hello.featureLevel ?? 0) >= STRICT_PLUGINS_LEVEL;
+  return isWarned ? offered : await withStrictnessWarning(connection, offered);
+}
+
+/** For a node that does not tell which plugins are strict: warns of every bundle that would replace another. */
+async function withStrictnessWarning(connection: Connection, offer: Offer): Promise<Offer> {
+  const { kind, name, warnings = [] } = offer.plugin;
+  const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: OFFER_TIMEOUT_MS });
+  const replaceable = plugins.filter(({ origin }) => origin === "agreed" || origin === "configured");
+  if (!replaceable.some((other) => other.kind === kind && other.name === name && other.file !== offer.sha512))
+    return offer;
+  return { ...offer, plugin: { ...offer.plugin, warnings: [...warnings, strictnessWarning(name, false)] } };
 }
 
 /** Refuses the name of a built-in plugin, or of one with full trust on the connected node. */

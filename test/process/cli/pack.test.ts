@@ -191,7 +191,7 @@ test("a new project in a workspace is packed with a hoisted library, and is stri
   const loaded = (await createLoader({ plugins: ["./kiosk.tgz"], ...options }).all()).find(
     ({ name }) => name === "kiosk",
   );
-  assert.equal(loaded?.manifest?.strict, "implied");
+  assert.equal(loaded?.manifest?.strict, "declared");
 });
 
 test("every template of a plugin can be packed, and a node loads the tarball", async () => {
