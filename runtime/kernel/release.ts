@@ -32,6 +32,8 @@ export const FEATURES = {
   unaskedCodes: 9,
   /** A survey has no `isInferred`. */
   unmarkedFiles: 9,
+  /** A node bundles every plugin as strict, and warns if one replaces a lax plugin. */
+  strictPlugins: 9,
   /** A remote daemon reports that a monitor cannot tell, whether or not the call has `TAKES_UNKNOWN`. */
   unaskedUnknown: 9,
   /** A client sends `force` with a change, whether or not the hello has `checksChanges`. */

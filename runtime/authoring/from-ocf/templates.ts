@@ -128,7 +128,6 @@ const OCF_AGENT = ${JSON.stringify(path)};
 export default defineResourceAgent({
   name: ${JSON.stringify(name)},
   summary: ${JSON.stringify(metadata.summary || `The service of ${reference}`)},
-  strict: true,
   parameters: Type.Object({
 ${parameters.map((line) => `    ${line},\n`).join("")}  }),
   permissions: { ${[`run: [\`\${OCF_AGENT} *\`]`, ...otherPermissions(origin)].join(", ")} },

@@ -1,7 +1,8 @@
 // Uploads a bundle to the connected node for inspection, and derives its entry for the plugin lock.
 
 import { given } from "../../kernel/objects.ts";
-import { STRICT_PLUGINS_LEVEL, strictnessWarning } from "../../model/plugins/strictness.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { strictnessWarning } from "../../model/plugins/strictness.ts";
 import { isLockable, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -28,7 +29,7 @@ export async function offerBundle(connection: Connection, signed: SignedBundle):
   if (offered.signature.policy === "require" && offered.signature.problem !== undefined) {
     throw refused("plugin-signature", `Refused, nothing was changed: ${offered.signature.problem}`);
   }
-  const isWarned = (connection.hello.featureLevel ?? 0) >= STRICT_PLUGINS_LEVEL;
+  const isWarned = (connection.hello.featureLevel ?? 0) >= FEATURES.strictPlugins;
   return isWarned ? offered : await withStrictnessWarning(connection, offered);
 }
 

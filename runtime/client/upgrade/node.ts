@@ -4,7 +4,7 @@ import { machineProblem } from "../../advice/checks/machines.ts";
 import type { Problem } from "../../advice/problem.ts";
 import { errorProblem, problem } from "../../advice/table.ts";
 import { childNamed, element } from "../../kernel/cib/element.ts";
-import { STRICT_PLUGINS_LEVEL } from "../../model/plugins/strictness.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { checkNodeConfig } from "../../node/config/plugin-check.ts";
@@ -30,7 +30,7 @@ export async function restartProblems(connection: Connection, report: StatusRepo
     for (const result of await checkMachine(config, report.cib))
       problems.push(machineProblem(report.node.name, result));
     const { plugins } = await checkNodeConfig(config, readPluginLock(report.cib).plugins);
-    if (report.node.featureLevel < STRICT_PLUGINS_LEVEL) problems.push(...plugins.flatMap(becomesStrict));
+    if (report.node.featureLevel < FEATURES.strictPlugins) problems.push(...plugins.flatMap(becomesStrict));
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     problems.push(errorProblem(error.code, error.message));

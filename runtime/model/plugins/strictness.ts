@@ -1,9 +1,6 @@
 // The warning for a strict plugin that replaces a lax one (docs/reference/standard-apis.md). A lax plugin is a bundle
 // of release 0.4.0 or earlier whose definition lacks `strict: true`.
 
-/** From this feature level on, a node bundles every plugin as strict, and warns if one replaces a lax one. */
-export const STRICT_PLUGINS_LEVEL = 9;
-
 const DIFFERENCES = [
   "An unsupported option or function of a standard API throws.",
   "unlink, rmdir, and rm without force, throw ENOENT for a missing file.",
