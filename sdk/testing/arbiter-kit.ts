@@ -1,6 +1,4 @@
 // Conformance kit for arbiters. Its main rule: of several writers with the same tag, exactly one succeeds.
-//
-// conformance/harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

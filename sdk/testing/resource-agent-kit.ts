@@ -1,6 +1,4 @@
 // Conformance kit for resource agents: `testResourceAgent(agent, { ... })`.
-//
-// conformance/harness.ts defines the kit's terms, such as `enter`.
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification, UnknownState } from "../resource-agent.ts";

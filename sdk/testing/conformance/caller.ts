@@ -1,6 +1,4 @@
 // Calls a plugin function as a node does, with bounded waiting, and checks the rules that apply to every call.
-//
-// harness.ts defines the kit's terms, such as trial and evidence.
 
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";

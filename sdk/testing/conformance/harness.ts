@@ -1,13 +1,5 @@
 // Base harness of the conformance scenarios: it calls the functions of one plugin, with a fake world (../fakes.ts) as
 // the machine and a `ctx.state` that lasts across calls.
-//
-// The terms of the conformance kit (see also docs/reference/conformance-kit.md):
-// - A scenario checks one rule (rules.ts), and is named after it. Its `enter` creates the plugin in a new fake world.
-// - A request is one call of `ctx` by the plugin (capability-call.ts). A fault changes its outcome
-//   (recorded-context.ts).
-// - A trial (`isTrial`) is a call with invented parameters or faults, of which only the result is judged.
-// - Evidence shows that a rule's fault has reached the plugin. Without it, the rule is not checked (evidence.ts).
-// - `truth` is the actual state of the service or machine, if the author's fake world exposes it.
 
 import type { TObject } from "typebox";
 import { withFormerNames } from "../../parameters.ts";

@@ -1,6 +1,4 @@
 // Runs the checks of a plugin and builds the report, which `systole conform` prints and the kits' tests assert.
-//
-// harness.ts defines the kit's terms, such as evidence.
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";

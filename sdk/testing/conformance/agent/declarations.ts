@@ -1,8 +1,5 @@
 // The conformance scenario for what `defineDaemon` promises: no second copy, a wait for the address, and a failure for
 // a frozen daemon. An author's override loses these if it skips the standard operation, or ignores its result.
-//
-// ../harness.ts defines the kit's terms, such as trial and evidence.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { addressesOf } from "../../../daemon/declarations.ts";
 import { channelOf } from "../capability-call.ts";

@@ -1,7 +1,4 @@
 // Scenario for a deployment that removes or breaks a file of the service while it runs.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { CapabilityCall } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";

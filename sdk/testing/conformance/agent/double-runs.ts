@@ -1,8 +1,5 @@
 // Scenarios in which an overlooked process or role would run twice: a foreign copy, the remains of a crash, and checks
 // that get no answer.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { CallResult } from "../caller.ts";
 import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";

@@ -1,6 +1,4 @@
 // Scenarios for changed parameters and for optional agent features: reload, notify and migration.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import { Value } from "typebox/value";
 import { lackOf } from "../../unscripted.ts";

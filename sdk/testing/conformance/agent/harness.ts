@@ -1,6 +1,4 @@
 // Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
-//
-// ../harness.ts defines the kit's terms, such as evidence and `truth`.
 
 import { formatMonitorResult, parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState, UnknownState } from "../../../resource-agent.ts";

@@ -3,9 +3,6 @@
 //
 // Only the agent's author knows how the service refuses a client or saves its data. So these scenarios need the hooks
 // `busy` and `save` beside the author's fake world (service.ts).
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import {
   argvOf,

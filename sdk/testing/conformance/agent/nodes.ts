@@ -3,8 +3,6 @@
 // Both fake nodes have the same parameters, files and programs, so even a correct agent may take them for one machine.
 // A wrong result is therefore a violation only if the kit can prove that the agent could tell them apart. Otherwise the
 // rule is not checked.
-//
-// ../harness.ts defines the kit's terms, such as trial, evidence and `truth`.
 
 import { type CapabilityCall, channelOf, isLoopback, serializeRequest, serverOf } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";

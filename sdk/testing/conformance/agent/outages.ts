@@ -1,8 +1,5 @@
 // Conformance scenarios for a service that is alive but does not serve: it never gets ready, it breaks down later, or a
 // second error hits the monitor that should report the first.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and `truth`.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { parseMonitorResult } from "../../../monitor-result.ts";
 import { systemFailure } from "../../fake-pipe.ts";

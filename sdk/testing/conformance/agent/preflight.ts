@@ -1,6 +1,4 @@
 // Scenarios that compare the result of `preflight` with what `start` does on the same machine.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import { isAgentError } from "../../../errors.ts";
 import { parsePreflightResult } from "../../../preflight-result.ts";

@@ -1,7 +1,4 @@
 // Scenarios for `monitor` with unusual replies: missing software, a paused service and failing commands.
-//
-// ../harness.ts defines the kit's terms, such as `enter` and trial.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { AgentError, isAgentError } from "../../../errors.ts";
 import { argvOf, type CapabilityCall, channelOf, formatCall, programOf } from "../capability-call.ts";

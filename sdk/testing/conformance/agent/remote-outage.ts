@@ -1,8 +1,5 @@
 // Advises the author of a monitor that fails when a remote API is down. Such an outage says nothing about the service,
 // so the monitor should return `unknown`.
-//
-// ../harness.ts defines the kit's terms, such as trial.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { channelOf, formatCall, optionOf } from "../capability-call.ts";
 import { Violation } from "../finding.ts";

@@ -1,8 +1,5 @@
 // Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that
 // is not open yet.
-//
-// ../harness.ts defines the kit's terms, such as `enter` and trial.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { type CapabilityCall, channelOf, formatCall, serverOf } from "../capability-call.ts";
 import { violation } from "../evidence.ts";

@@ -1,7 +1,5 @@
 // Conformance scenarios for the agent functions that are not operations: `veto`, `watch`, `preflight` and operator
 // actions.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, evidence and `truth`.
 
 import { isAgentError } from "../../../errors.ts";
 import { isSentence, parsePreflightResult } from "../../../preflight-result.ts";

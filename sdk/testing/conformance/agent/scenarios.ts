@@ -1,6 +1,4 @@
 // Conformance scenarios for the life cycle of a resource agent. Each runs in a new fake world.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, evidence and `truth`.
 
 import { formatCall } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";

@@ -1,8 +1,5 @@
 // Shared types and helpers of the conformance scenarios for resource agents, such as bringing an agent into the state
 // before an operation.
-//
-// ../harness.ts defines the kit's terms, such as `enter` and trial.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { Notification } from "../../../resource-agent.ts";
 import type { FakeWorld } from "../../fakes.ts";

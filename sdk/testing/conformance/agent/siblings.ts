@@ -3,9 +3,6 @@
 //
 // Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name,
 // and blames the agent only if the world distinguishes the two.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";

@@ -1,7 +1,4 @@
 // Scenarios in virtual time: an agent keeps its own timeouts, and its `stop` terminates a hung service.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
-// `prepareFor(context, "stop")` gives an agent whose service runs.
 
 import type { CallResult } from "../caller.ts";
 import {

@@ -1,6 +1,4 @@
 // Chooses the fake world of an agent's scenarios: the author's, and what the kit derives from the declarations.
-//
-// ../harness.ts defines the kit's terms, such as evidence.
 
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import { withoutEvidence } from "../evidence.ts";

@@ -1,6 +1,4 @@
 // Conformance scenarios for alert sinks. A sink may ignore an alert, so faults apply only to those that it sends.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { Alert, AlertSinkSpec } from "../../../alert.ts";
 import { createFakeWorld } from "../../fakes.ts";

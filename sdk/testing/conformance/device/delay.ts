@@ -1,6 +1,4 @@
 // The scenario for a device that has accepted a command, and has not carried it out yet.
-//
-// ../harness.ts defines the kit's terms, such as `enter` and trial.
 
 import { isDeepStrictEqual } from "node:util";
 import { type CapabilityCall, formatCall, serializeRequest } from "../capability-call.ts";

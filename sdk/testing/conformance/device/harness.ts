@@ -1,6 +1,4 @@
 // Harness for fence device scenarios: switches and reads as a node does, and compares with the actual power.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
 
 import type { FenceDeviceSpec, MachineIdentity, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";

@@ -1,7 +1,5 @@
 // Scenarios for a driver that reads or switches the wrong outlet.
 //
-// ../harness.ts defines the kit's terms, such as `enter`, trial and `truth`.
-//
 // The victim and the bystander are the two machines of the fake device. Both are on at first.
 
 import { violation } from "../evidence.ts";

@@ -1,8 +1,6 @@
 // Conformance scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and
 // similar names. The kit first learns the device's reply for "off" by switching off the test machine (the victim), and
 // never blames a driver for trusting that reply.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { CallResult } from "../caller.ts";
 import {

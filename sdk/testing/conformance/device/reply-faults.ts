@@ -1,6 +1,4 @@
 // Scenarios that disturb each step of a conversation with the device in turn, over any channel.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
 
 import { isDeepStrictEqual } from "node:util";
 import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";

@@ -1,6 +1,4 @@
 // Scenarios for the requests of a fence driver: forced power-off, logout after errors, and timeouts.
-//
-// ../harness.ts defines the kit's terms, such as `enter`, trial and evidence.
 
 import type { CallResult } from "../caller.ts";
 import {

@@ -1,7 +1,5 @@
 // Conformance scenarios for fence devices, each in a new fake world. The main rule: "off" must have been observed.
 //
-// ../harness.ts defines the kit's terms, such as `enter`, trial, evidence and `truth`.
-//
 // The victim is the machine that a scenario switches. The bystander is a second machine, which must stay on.
 
 import { isAgentError } from "../../../errors.ts";

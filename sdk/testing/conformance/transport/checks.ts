@@ -1,7 +1,5 @@
 // Transport checks for ordering, the sender's buffer, malformed datagrams and TCP. observer.ts checks the invariants
 // that always apply.
-//
-// `recordEvidence` notes that a rule was really exercised. Otherwise it counts as not checked (../evidence.ts).
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

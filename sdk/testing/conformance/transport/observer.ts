@@ -1,6 +1,4 @@
 // Observes a transport during every check, and reports violated invariants with their source location.
-//
-// `recordEvidence` notes that a rule was really exercised. Otherwise it counts as not checked (../evidence.ts).
 
 import type { Udp } from "../../../context.ts";
 import type { Corosync } from "../../../mod.ts";

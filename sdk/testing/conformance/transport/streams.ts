@@ -1,7 +1,5 @@
 // In-memory TCP for the transport kit. Like real TCP, it splits and merges writes, and it accepts connections and
 // buffers bytes for a process that does not read.
-//
-// `recordEvidence` notes that a rule was really exercised. Otherwise it counts as not checked (../evidence.ts).
 
 import { AgentError } from "../../../errors.ts";
 import { findGrant } from "../../../grants/matcher.ts";
