@@ -12,21 +12,13 @@ import { REMOVE } from "./options.ts";
 const TRANSIENT: readonly unknown[] = ["EBUSY", "EMFILE", "ENFILE", "ENOTEMPTY", "EPERM"];
 const RETRY_DELAY_MS = 100;
 
-/**
- * Removes a file or directory, and rejects with ENOENT if it is missing. An older node cannot tell, and succeeds then.
- */
-function removeExisting(files: Files, path: string, type: "file" | "directory"): Promise<void> {
-  if (files.removeExisting !== undefined) return files.removeExisting(path, type);
-  return type === "file" ? files.remove(path) : files.removeDirectory(path);
-}
-
 export function unlink(path: PathLike): Promise<void> {
-  return change("unlink", path, (files, absolute) => removeExisting(files, absolute, "file"));
+  return change("unlink", path, (files, absolute) => files.removeExisting(absolute, "file"));
 }
 
 export function rmdir(path: PathLike, options?: RmOptions): Promise<void> {
   if (options?.recursive === true) return rm(path, { ...options, force: false });
-  return change("rmdir", path, (files, absolute) => removeExisting(files, absolute, "directory"));
+  return change("rmdir", path, (files, absolute) => files.removeExisting(absolute, "directory"));
 }
 
 export async function rm(path: PathLike, options: RmOptions = {}): Promise<void> {
@@ -36,7 +28,7 @@ export async function rm(path: PathLike, options: RmOptions = {}): Promise<void>
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await change("rm", path, (files, absolute) =>
-        recursive ? removeAny(files, absolute) : removeExisting(files, absolute, "file"),
+        recursive ? removeAny(files, absolute) : files.removeExisting(absolute, "file"),
       );
     } catch (error) {
       const code = codeOf(error);
@@ -54,7 +46,7 @@ function isDirectoryError(path: string): Error {
 
 async function removeAny(files: Files, path: string): Promise<void> {
   const status = await files.stat(path, { followLinks: false });
-  await (status?.type === "directory" ? removeTree(files, path) : removeExisting(files, path, "file"));
+  await (status?.type === "directory" ? removeTree(files, path) : files.removeExisting(path, "file"));
 }
 
 async function removeTree(files: Files, directory: string): Promise<void> {

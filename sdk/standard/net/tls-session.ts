@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { X509Certificate } from "node:crypto";
 import type { TlsHandshake, TlsSession } from "../../mod.ts";
-import { unavailable, unsupported } from "../errors.ts";
+import { unavailable } from "../errors.ts";
 
 type Certificate = Record<string, unknown>;
 
@@ -29,36 +29,32 @@ const NOT_EXPORTED = "The node keeps the keys of a session.";
 export function sessionMembers(session: TlsSession | undefined) {
   const x509 = (): X509Certificate | undefined =>
     session?.certificate === undefined ? undefined : new X509Certificate(session.certificate);
-  const handshake = (): TlsHandshake | undefined => {
-    if (session === undefined || session.handshake !== undefined) return session?.handshake;
-    throw unsupported("This detail of a TLS session", "This node runs an older release.");
-  };
+  const handshake = session?.handshake;
   const bytes = (text: string | undefined): Buffer | undefined => (text === undefined ? undefined : fromBase64(text));
   const isRefused = session !== undefined && !session.authorized;
 
   return {
     encrypted: true,
     authorized: session?.authorized ?? false,
-    authorizationError: isRefused ? (session.handshake?.authorizationError ?? "UNSPECIFIED") : null,
+    authorizationError: isRefused ? (session.handshake.authorizationError ?? "UNSPECIFIED") : null,
     alpnProtocol: session === undefined ? null : (session.alpn ?? false),
     getProtocol: () => session?.protocol ?? null,
-    getCipher: () => handshake()?.cipher,
-    getEphemeralKeyInfo: () => handshake()?.ephemeralKey ?? {},
-    getFinished: () => bytes(handshake()?.finished),
-    getPeerFinished: () => bytes(handshake()?.peerFinished),
+    getCipher: () => handshake?.cipher,
+    getEphemeralKeyInfo: () => handshake?.ephemeralKey ?? {},
+    getFinished: () => bytes(handshake?.finished),
+    getPeerFinished: () => bytes(handshake?.peerFinished),
     getPeerX509Certificate: x509,
     getPeerCertificate(isDetailed = false): object {
-      const details = session?.handshake;
-      const [leaf] = details?.chain ?? [];
-      if (details === undefined || leaf === undefined) return x509()?.toLegacyObject() ?? {};
-      return isDetailed ? linkedChain(details) : withBytes(leaf);
+      const [leaf] = handshake?.chain ?? [];
+      if (handshake === undefined || leaf === undefined) return x509()?.toLegacyObject() ?? {};
+      return isDetailed ? linkedChain(handshake) : withBytes(leaf);
     },
     getCertificate(): object {
-      const certificate = handshake()?.ownCertificate;
+      const certificate = handshake?.ownCertificate;
       return certificate === undefined ? {} : withBytes(certificate);
     },
     getX509Certificate(): X509Certificate | undefined {
-      const certificate = handshake()?.ownCertificate;
+      const certificate = handshake?.ownCertificate;
       return certificate === undefined ? undefined : new X509Certificate(fromBase64(certificate["raw"]));
     },
     isSessionReused: () => false,

@@ -192,10 +192,7 @@ export function chown(path: PathLike, uid: number, gid: number): Promise<void> {
     return Promise.reject(systemError("ERR_INVALID_ARG_TYPE", "The uid and the gid must be numbers."));
 
   const owner = { ...(uid === -1 ? {} : { user: uid }), ...(gid === -1 ? {} : { group: gid }) };
-  return change("chown", path, async (files, absolute) => {
-    if (files.chown === undefined) throw unsupported("chown on this node", "Upgrade Systole on it.");
-    await files.chown(absolute, owner);
-  });
+  return change("chown", path, (files, absolute) => files.chown(absolute, owner));
 }
 
 export function chmod(path: PathLike, mode: Mode): Promise<void> {
