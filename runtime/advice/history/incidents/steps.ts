@@ -59,13 +59,17 @@ function fenceStep({ target: node, state, epochMs, durationMs, cause }: FencingR
   return { kind: "fence", title, node, startEpochMs: epochMs, durationMs: tookMs, outcome: state };
 }
 
-/** The step of each operation in the events. An operation without a result is pending until its node departs. */
+/**
+ * The step of each operation in the events. An operation without a result is pending until its node departs. Its end is
+ * then unknown, unless the node was only cut off and has logged the result.
+ */
 function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): Step[] {
   const steps: Step[] = [];
   const begun = new Map<string, Step>();
+  const departed = new Map<string, Step>();
   for (const { kind: eventKind, code, node, resource, severity, epochMs, durationMs = 0 } of events) {
     if (code === "departed" || code === "remote-lost")
-      for (const [title, step] of begun) if (step.node === node && begun.delete(title)) steps.push(step);
+      for (const [title, step] of begun) if (step.node === node && begun.delete(title)) departed.set(title, step);
 
     const [, operation = "", result] = /^(.*?)(?:-(done|failed))?$/.exec(code) ?? [];
     const [kind, verb] = (eventKind === "operation" && OPERATIONS.get(operation)) || [];
@@ -77,8 +81,12 @@ function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): St
     const startEpochMs =
       result === undefined ? epochMs : (begun.get(title)?.startEpochMs ?? epochMs - Math.round(durationMs));
     const step = { kind, title, node, resource, startEpochMs, outcome: "unknown" } as const;
-    if (result === undefined) begun.set(title, step);
-    else {
+    const unfinished = departed.get(title);
+    departed.delete(title);
+    if (result === undefined) {
+      if (unfinished !== undefined) steps.push(unfinished);
+      begun.set(title, step);
+    } else {
       begun.delete(title);
       steps.push({ ...step, durationMs: epochMs - startEpochMs, outcome: result === "done" ? "done" : "failed" });
     }
@@ -87,5 +95,5 @@ function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): St
   const pending = [...begun.values()].map(
     (step): Step => ({ ...step, outcome: "pending", durationMs: Math.max(0, nowEpochMs - step.startEpochMs) }),
   );
-  return [...steps, ...pending];
+  return [...steps, ...departed.values(), ...pending];
 }

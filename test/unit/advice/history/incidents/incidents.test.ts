@@ -121,6 +121,9 @@ test("a partition in which no side had quorum heals, and both accounts make one"
   const healed = findIncident(incidents("n3"), blocked.id) ?? assert.fail();
   assert.equal(verdictOf(healed), "closed recovered measured");
   assert.deepEqual(resourcesOf(healed), ["db promoted recovered", "own started recovered", "web started recovered"]);
+  const titles = healed.steps.filter(({ kind }) => kind !== "wait").map(({ title }) => title);
+  assert.deepEqual(titles, [...new Set(titles)]);
+  assert.deepEqual(new Set(healed.steps.map(({ outcome }) => outcome)), new Set(["done"]));
 
   // A later fence does not decide that partition.
   cluster.boot("n2");
