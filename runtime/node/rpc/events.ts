@@ -50,7 +50,7 @@ export function mergeEvents(histories: ReadonlyMap<string, readonly ClusterEvent
   const merged: RecordedEvent[] = [];
   for (const { by, event } of all.sort((one, other) => one.event.epochMs - other.event.epochMs)) {
     const key = `${event.code} ${event.node} ${event.text}`;
-    // Recoveries are never merged. Only coordinators record them, so two records come from two sides of a partition.
+    // Up to 0.4.0, coordinators record events of this kind. Two equal ones come from two sides of a partition.
     const same = event.kind === "recovery" ? undefined : latest.get(key);
     // What one node recorded twice has happened twice.
     if (same !== undefined && event.epochMs - same.epochMs <= DUPLICATE_WINDOW_MS && !same.recordedBy.includes(by)) {

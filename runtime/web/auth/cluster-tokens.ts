@@ -56,7 +56,7 @@ export class ClusterTokens {
       this.#copy = await readWebTokens(this.#connection ?? (await this.#connect()), READ_TIMEOUT_MS);
       this.#isFailing = false;
     } catch (error) {
-      this.#isRefused = hasCode(error, "node-too-old", "not-allowed");
+      this.#isRefused = hasCode(error, "not-allowed");
       if (!this.#isRefused) this.close();
       this.#isOutdated = true;
       this.#copy = { ...this.#copy, hasQuorum: false };

@@ -16,7 +16,7 @@ const none = closed({});
 
 export const links = defineQuery(none, ({ connection }) => readLinks(connection));
 
-/** Votes and fencing levels. `rules` is absent if the node runs an older release. */
+/** Votes and fencing levels. */
 export const topology = defineQuery(none, async ({ connection }) => {
   const report = await connection.call("status", {}, { timeoutMs: REPORT_TIMEOUT_MS });
   return {

@@ -12,9 +12,7 @@ type Quorum = ClusterStatus["quorum"];
 export function QuorumCard({ status, topology }: { status: ClusterStatus; topology: Topology | undefined }) {
   const { votes, expectedVotes, quorate, primary, reason, arbiter, acceptsLoss } = status.quorum;
   const rules = topology?.rules;
-  const unknown = (
-    <span class="muted">{topology === undefined ? "…" : "Unknown: this node runs an older release"}</span>
-  );
+  const unknown = <span class="muted">…</span>;
   const facts: [string, ComponentChildren][] = [
     ["Needed", rules === undefined ? unknown : counted(rules.neededVotes, "vote")],
     ["Rules", rules === undefined ? unknown : rulesText(rules)],
