@@ -77,11 +77,11 @@ export const statusSchema = closed({
   nodes: Type.Array(closed({ id: nodeId, name: Type.String(), votes: count })),
   /** The membership and the quorum state. Absent until the first view. */
   standing: Type.Optional(quorumStateSchema),
-  /** The quorum rules that hold for the view. Absent in earlier releases. */
+  /** The quorum rules that hold for the view. */
   quorum: Type.Optional(
     closed({ neededVotes: count, twoNode: Type.Boolean(), waitForAll: Type.Boolean(), autoTieBreaker: Type.Boolean() }),
   ),
-  /** Absent in earlier releases, and if the backend detects failures itself. */
+  /** Absent if the backend detects failures itself. */
   detectionTimeoutMs: Type.Optional(milliseconds),
   cib: elementSchema,
   /** The result of `overview`, if ACLs limit `cib`: health cannot be derived from a part of it. */
@@ -126,7 +126,6 @@ export const statusSchema = closed({
   distrustedDevices: ownObservationSchema.properties.distrustedDevices,
   /** The reporting parts of this node that a bug has disabled, until they restart. */
   disabledObservers: Type.Optional(Type.Array(closed({ name: Type.String(), error: Type.String() }))),
-  /** Absent in earlier releases. */
   readiness: Type.Optional(ReadinessSchema),
   plannedWork: ClusterStatusSchema.properties.plannedWork,
   /** Absent without an arbiter. */
