@@ -96,6 +96,7 @@ const LONG = [
   "process/chaos.test.ts",
   "process/upgrade-check.test.ts",
   "process/upgrade.test.ts",
+  "process/upgrade-site.test.ts",
   "process/roster.test.ts",
   "process/tcp-transport.test.ts",
   "process/template-readmes.test.ts",
