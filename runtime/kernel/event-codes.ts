@@ -207,7 +207,6 @@ export const EVENT_CODES = [
   "priority-denied",
   "program-interrupted",
   "secret-file",
-  "spawner-ended",
   "started",
   "store-tail",
   "not-announced",

@@ -17,8 +17,6 @@ import { watchMarks } from "../os/processes/lost-marks.ts";
 import { claimNode } from "../os/processes/marks.ts";
 import { killInterruptedPrograms } from "../os/processes/running-programs.ts";
 import { useForklessSpawn } from "../os/programs/spawn.ts";
-import { SpawnerProcess } from "../os/programs/spawner/spawner-process.ts";
-import { resourceStarts } from "../os/programs/spawner/start-queue.ts";
 import type { GrantedPriority } from "../os/scheduling-priority.ts";
 import { prepareControlGroups } from "../plugin-host/mod.ts";
 import type { MachineSettings } from "./config/config.ts";
@@ -82,7 +80,6 @@ export async function prepareProcess(stateDirectory: string): Promise<PreparedPr
       log.write("warn", text, { code: "program-interrupted" });
     }
     handleBugs(log);
-    allowSpawner(log);
   };
   return { hasPrograms: !isTracked || !interrupted.haveEnded, onStarted };
 }
@@ -107,14 +104,6 @@ function handleBugs(log: ProcessLog): void {
   process.off("uncaughtExceptionMonitor", reportFailedStart);
   process.on("uncaughtException", (error) => exitForBug(log, error));
   process.on("unhandledRejection", (error) => exitForBug(log, error));
-}
-
-/** Lets the node start processes through its spawner. */
-function allowSpawner(log: ProcessLog): void {
-  resourceStarts.useSpawner({
-    open: (onEnd) => new SpawnerProcess(onEnd),
-    onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),
-  });
 }
 
 export function logPriority(log: Log, settings: MachineSettings, { problem }: GrantedPriority): void {

@@ -32,7 +32,6 @@ const P_ALL = 0;
 const SIGINFO_BYTES = 128;
 /** The pid follows three integers, and is aligned like a pointer. */
 const SIGINFO_PID_WORD = ["arm", "ia32"].includes(process.arch) ? 3 : 4;
-const PR_SET_PDEATHSIG = 1;
 const PR_SET_CHILD_SUBREAPER = 36;
 const F_GETFL = 3;
 const F_SETFL = 4;
@@ -185,13 +184,6 @@ export function zombieChild(): number | undefined {
  */
 export function becomeSubreaper(): boolean {
   return library().processOption(PR_SET_CHILD_SUBREAPER, 1) === 0;
-}
-
-/**
- * Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure.
- */
-export function dieWithParent(): boolean {
-  return library().processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
 }
 
 /** memfd_create(2): the descriptor of an empty file that is in no directory. Undefined on failure. */

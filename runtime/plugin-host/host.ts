@@ -176,13 +176,13 @@ function openAgents(
   const calls = new AgentCalls(source, deps, scripts, watches);
   const pinnedCode = () => calls.records.all().flatMap(([, { code }]) => code ?? []);
 
-  const plan: Planners["resource-agent"] = (call, planOptions) => {
+  const plan: Planners["resource-agent"] = (call) => {
     updateTests.noteAgent(call);
     // A resource is being started whose agent has exited for being idle, so nothing has announced this move. All agents
     // are started together, so that the other members of a group do not wait for theirs one after another.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) void residency.expectResources();
 
-    const planned = calls.plan(call, planOptions);
+    const planned = calls.plan(call);
     if (calls.records.of(call.resource.id)?.code === undefined) return planned;
     // The start record pins the code with which the resource was started (trust/pinned-code.ts). The call may end the
     // last use of that code, whose process can then exit.
@@ -308,14 +308,14 @@ function announce(agentLog: AgentLog, resource: ResourceIdentity, verb: string):
 function withAnnouncements({ agentLog, claimOutput }: Daemons, planners: Planners): Planners {
   return {
     ...planners,
-    "resource-agent"(call, options) {
+    "resource-agent"(call) {
       announce(agentLog, call.resource, call.verb);
       if (call.verb === "start" && isNative(call.resource)) claimOutput(call.resource.id);
-      return planners["resource-agent"](call, options);
+      return planners["resource-agent"](call);
     },
-    "fence-device"(call, options) {
+    "fence-device"(call) {
       if (!isFenceAgent(call.device.type)) agentLog.begin(call.device.id, call.verb);
-      return planners["fence-device"](call, options);
+      return planners["fence-device"](call);
     },
   };
 }

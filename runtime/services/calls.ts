@@ -43,9 +43,8 @@ export type AgentErrorCode = Extract<AgentOutcome, { outcome: "error" }>["code"]
 export type ParameterNotes = NonNullable<AgentOutcome["notes"]>;
 
 /**
- * A timeout that is not the agent's fault: the plugin's sandbox is still starting, or a monitor was lost with the
- * spawner (the helper process that runs programs). Only the executor gets this outcome. It retries the call, and does
- * not count the lost time.
+ * A timeout that is not the agent's fault: the plugin's sandbox is still starting. Only the executor gets this outcome.
+ * It retries the call, and does not count the lost time.
  */
 export type StillStarting = Extract<AgentOutcome, { isStarting: true }>;
 

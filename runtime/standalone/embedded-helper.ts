@@ -12,13 +12,18 @@ import { nativeDescriptor } from "./embedded-native.ts";
 /** The helper's program. The build defines it. */
 declare const FILE_HELPER_SOURCE: string;
 
-export const startHelper: typeof startInstalledHelper = (name, { args, env: variables }, receive) => {
+export const startHelper: typeof startInstalledHelper = ({ args, env: variables }, receive) => {
   const native = nativeDescriptor();
   assert(native !== undefined, "an agent that may make system calls carries the native module");
   const env = { ...variables, [NATIVE_VARIABLE]: `${CHANNEL_DESCRIPTOR + 1}` };
 
   // The name stands where a script's path would.
-  const command = { file: process.execPath, args: ["--eval", FILE_HELPER_SOURCE, name, ...args], env, directory: "/" };
+  const command = {
+    file: process.execPath,
+    args: ["--eval", FILE_HELPER_SOURCE, "file-helper", ...args],
+    env,
+    directory: "/",
+  };
   const child = spawnProcess({ ...command, stdio: ["ignore", "ignore", "ignore", "pipe", native] });
 
   const channel = child.pid === undefined ? undefined : child.stdio[CHANNEL_DESCRIPTOR];

@@ -1,4 +1,4 @@
-// The priority of threads and of the spawner, with this process in the role of the node.
+// The priority of threads and of programs, with this process in the role of the node.
 
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
@@ -14,7 +14,6 @@ import {
   withOrdinaryThreads,
 } from "../../runtime/os/scheduling-priority.ts";
 import { startWorker } from "../../runtime/os/threads.ts";
-import { freshSpawner } from "../process/os/programs/spawner-fixture.ts";
 import { PRINT_SETTINGS, skip, threadPriorities } from "./scheduling.ts";
 
 const ordinarySettings = execSync(PRINT_SETTINGS, { encoding: "utf8" });
@@ -55,14 +54,10 @@ test("a spawn lowers no thread, and the runaway limit returns after it", { skip 
   assert.match(procText("self/limits") ?? "", /realtime timeout +30000000 /);
 });
 
-test("the spawner has the node's priority, and its children inherit nothing", { skip }, async (t) => {
-  const spawner = await freshSpawner();
-  t.after(() => spawner.kill());
+test("a program inherits nothing of the node's priority", { skip }, async (t) => {
+  const context = { signal: t.signal, childEnvironment: {}, forResource: "app" };
 
-  const context = { signal: t.signal, childEnvironment: {}, forResource: "app", isRepeatable: true };
-  const { stdout } = await runCommand("sh", ["-c", `${PRINT_SETTINGS}; echo $PPID`], {}, context);
+  const { stdout } = await runCommand("sh", ["-c", PRINT_SETTINGS], {}, context);
 
-  assert.equal(stdout, `${ordinarySettings}${spawner.pid}\n`);
-  assert.deepEqual(threadPriorities(spawner.pid), [10]);
-  assert.equal(procText(`${spawner.pid}/oom_score_adj`), procText("self/oom_score_adj"));
+  assert.equal(stdout, ordinarySettings);
 });

@@ -120,7 +120,6 @@ const DIRECT_ACCESS: Readonly<Record<string, string>> = {
   "runtime/os/programs/user.ts": "/etc/passwd",
   "runtime/os/programs/spawn.ts": "the spawn that run.ts has prepared",
   "runtime/os/programs/posix-spawn.ts": "the pipes of that spawn",
-  "runtime/os/programs/spawner/main.ts": "the node's descriptors",
 };
 
 test("paths that resources name are reached only through os/files and os/programs/run.ts", () => {

@@ -82,7 +82,6 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
   "anything, because it runs in another process": [
     "os/files/helper-main.ts",
     "os/group-name.ts",
-    "os/programs/spawner/main.ts",
     "pacemaker-tools/agents/lists.ts",
     "pacemaker-tools/agents/metadata.ts",
     "pacemaker-tools/cib-store.ts",

@@ -33,7 +33,7 @@ export class HelperProcess {
     this.started = promise;
 
     const start = { args: [PROTOCOL, ...args], env: { UV_THREADPOOL_SIZE: `${THREADS}` } };
-    this.#helper = startHelper("file-helper", start, (message: FromHelper) => {
+    this.#helper = startHelper(start, (message: FromHelper) => {
       if (message === "ready") resolve(true);
       else this.#replies.emit(`${message.id}`, message.outcome);
     });

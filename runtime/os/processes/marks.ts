@@ -209,7 +209,6 @@ export function freeMark(mark: Mark | undefined): void {
 /**
  * Starts a process that carries the mark from its first moment. A limit is process-wide, so a process that another
  * thread starts at the same time gets it too; only transports run in another thread, and none of ours starts programs.
- * The spawner is a process, with a limit of its own.
  */
 export function startMarked<Started>(mark: Mark | undefined, start: () => Started): Started {
   if (mark === undefined || !setOwnMark(mark)) return start();

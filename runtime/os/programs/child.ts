@@ -1,7 +1,6 @@
 // Starts one service or program as a child of this process, at ordinary priority and in a session of its own. A service
 // runs on with its output in a log file, and carries a mark, a number by which its descendants are found
-// (processes/marks.ts). A program is a command whose output and exit are awaited. The node and its spawner process
-// (spawner/start-queue.ts) both use this module.
+// (processes/marks.ts). A program is a command whose output and exit are awaited.
 
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
@@ -17,7 +16,6 @@ import { type SpawnedProcess, type SpawnRequest, spawnProcess } from "./spawn.ts
 /** How long to wait for output after the exit: a leftover process may hold the pipe open. */
 const OUTPUT_GRACE_MS = 200;
 
-/** Plain data, so that it can be sent to the spawner. */
 export type ChildRequest = Omit<SpawnRequest, "stdio"> & { readonly token?: string } & (
     | {
         readonly role: "program";
@@ -45,10 +43,9 @@ export interface Child {
   readonly stdout: Readable | null;
   readonly stderr: Readable | null;
   readonly hasExited: boolean;
-  /** Undefined if the spawner has died: a program has been killed then, and a service may still run. */
-  readonly exited: Promise<ExitStatus | undefined>;
+  readonly exited: Promise<ExitStatus>;
   /** Like `exited`, but after the output has ended or timed out. The caller must stop reading then. */
-  readonly finished: Promise<ExitStatus | undefined>;
+  readonly finished: Promise<ExitStatus>;
   /** Does nothing after the exit. */
   signalGroup(signal: string): void;
   /** Ends the wait for `awaitedOutput`. */
@@ -89,11 +86,8 @@ function awaitedOutputClosed(child: SpawnedProcess, request: ChildRequest): Prom
   return Promise.all(names.map((name) => new Promise((resolve) => child[name]?.once("close", resolve))));
 }
 
-/**
- * Blocks this thread until the program is loaded. Rejects with the system's error.
- * `onLeftover` takes each output pipe when the child has finished.
- */
-export async function spawnChild(request: ChildRequest, onLeftover = discardOutput): Promise<Child> {
+/** Blocks this thread until the program is loaded. Rejects with the system's error. */
+export async function spawnChild(request: ChildRequest): Promise<Child> {
   const child = spawnForRole(request);
   const { pid, stdin, stdout, stderr } = child;
   if (pid === undefined) throw (await once(child, "error"))[0];
@@ -112,7 +106,7 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
   void awaitedOutputClosed(child, request).then(() => releaseOutput());
   const finished = exited.then(async (status) => {
     await Promise.all([ended, awaited]);
-    for (const pipe of [stdout, stderr]) onLeftover(pipe);
+    for (const pipe of [stdout, stderr]) discardOutput(pipe);
     return status;
   });
 

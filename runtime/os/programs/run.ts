@@ -15,7 +15,7 @@ import { environmentFor } from "./environment.ts";
 import { checkStart, findProgram, locateStart, type ProgramSearch } from "./find-program.ts";
 import { indirectStart } from "./indirect-start.ts";
 import { interpreterProblem } from "./interpreter.ts";
-import { resourceStarts } from "./spawner/start-queue.ts";
+import { spawnInTurn } from "./start-queue.ts";
 import { startAs, startWith } from "./user.ts";
 
 /** For stdout and stderr each. */
@@ -69,12 +69,7 @@ function failedStart(program: string, error: unknown): AgentError {
   });
 }
 
-/** The error for a program whose result is unknown, because the spawner has ended. */
-export function lostError(program: string): AgentError {
-  return new AgentError("generic", `${program} has no result, because the node's spawner process has ended.`);
-}
-
-interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRepeatable"> {
+interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isMonitor"> {
   /**
    * The token and control group by which a service's processes are found. A program gets those of its resource's
    * operation (processes/operation-groups.ts).
@@ -83,7 +78,7 @@ interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRe
 }
 
 /**
- * Starts a process. Those of resources are queued (spawner/start-queue.ts); all others, such as fence agents, start at
+ * Starts a process. Those of resources are queued (start-queue.ts); all others, such as fence agents, start at
  * once. The start goes through a shell (indirect-start.ts) if the process must enter a control group, open its log
  * file, or touch a file system that may hang. `program` is the command as the caller names it, and `request.file` may
  * be a wrapper such as setpriv.
@@ -92,7 +87,7 @@ interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRe
  * the system's error.
  */
 export async function startChild(program: string, request: ChildRequest, context: StartContext): Promise<Child> {
-  const { signal, forResource: resource, isRepeatable } = context;
+  const { signal, forResource: resource, isMonitor } = context;
   signal.throwIfAborted();
   const search = { program, directory: request.directory, path: request.env["PATH"] };
   const { isForeign, executable, isBinary } = locateStart({ ...search, program: request.file });
@@ -101,8 +96,8 @@ export async function startChild(program: string, request: ChildRequest, context
   if (problem) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
 
   try {
-    // Track the programs that may change a service. Only a monitor is repeatable, and it changes nothing.
-    const mayChange = request.role === "program" && resource !== undefined && !isRepeatable;
+    // Track the programs that may change a service. A monitor changes nothing.
+    const mayChange = request.role === "program" && resource !== undefined && !isMonitor;
     const { token, group } = (mayChange ? operationTracking(resource) : context.tracking) ?? {};
     const opensOutput = request.role === "service" && typeof request.output === "string";
     const isIndirect = group !== undefined || opensOutput || isForeign;
@@ -113,9 +108,7 @@ export async function startChild(program: string, request: ChildRequest, context
     const tracked =
       token === undefined ? request : { ...request, token, env: { ...TOKEN_ENVIRONMENT, ...request.env } };
     const start = isIndirect ? indirectStart(tracked, group) : { ...tracked, executable };
-    const child = await (resource === undefined
-      ? spawnChild(start)
-      : resourceStarts.start(start, { resource, signal, isRepeatable }));
+    const child = await (resource === undefined ? spawnChild(start) : spawnInTurn(start, signal));
     if (request.role === "program") trackProgram(child);
     if (mayChange && group === undefined) registerProgram(child);
     return child;
@@ -155,8 +148,8 @@ export interface RunContext {
   readonly isAgent?: boolean;
   /** The resource whose agent runs it, if any. Such starts are queued. */
   readonly forResource?: string | undefined;
-  /** Whether the caller repeats its call if the spawner dies. Only then may the spawner start the program. */
-  readonly isRepeatable?: boolean | undefined;
+  /** The program belongs to a monitor. It changes nothing, so it is not tracked as part of an operation. */
+  readonly isMonitor?: boolean | undefined;
   readonly outputLimitBytes?: number;
   /** Receives stderr as it arrives. */
   readonly onErrorOutput?: (chunk: Buffer) => void;
@@ -200,7 +193,6 @@ export async function runCommand(
 
     void child.finished.then((status) => {
       signal.removeEventListener("abort", onAbort);
-      if (status === undefined) return reject(lostError(program));
       const result = { code: status.code, stdout: stdout(), stderr: stderr() };
       const ending = isAgent && status.signal !== undefined ? { signal: status.signal } : {};
       if (result.code === 0 || options.allowFailure === true) resolve({ ...result, ...ending });

@@ -65,7 +65,7 @@ const OPTIONS = {
   alias: { "systole/sdk": join(ROOT, "sdk/mod.ts") },
   sourcemap: "external",
   legalComments: "none",
-  // CommonJS packages (undici, commander) load Node's built-in modules with `require`.
+  // CommonJS packages such as commander load Node's built-in modules with `require`.
   banner: {
     js: 'import { createRequire as createSystoleRequire } from "node:module";\nconst require = createSystoleRequire(import.meta.url);',
   },
@@ -138,7 +138,7 @@ async function writeLicences() {
 
 /** Writes a pack with these entry points, and a launcher for each. */
 async function writePack(name, entryPoints, plugins) {
-  // Dynamic imports (undici) stay lazy.
+  // Dynamic imports stay lazy.
   const split = { ...OPTIONS, ...MINIFIED, plugins, splitting: true, sourcesContent: false, write: false };
   const { outputFiles } = await build({ ...split, entryPoints });
   await packProgram(STAGING, name, outputFiles, OPTIONS.banner.js);
@@ -202,7 +202,6 @@ else {
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
     planner: join(ROOT, "runtime/node/planner/worker.ts"),
     observers: join(ROOT, "runtime/api/observers/worker.ts"),
-    spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
     "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
     "real-service": join(ROOT, "runtime/authoring/real-service/main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),

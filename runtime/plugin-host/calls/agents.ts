@@ -11,8 +11,7 @@ import { oneLine } from "../../model/one-line.ts";
 import { linkWait } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { asOperation } from "../../os/processes/operation-groups.ts";
-import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
-import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { UNRECORDED_MONITOR } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
@@ -22,7 +21,7 @@ import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
 import type { ConfiguredValue } from "../types.ts";
-import type { CallPlan, PlanOptions } from "./calls.ts";
+import type { CallPlan } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { followMovedSecrets } from "./moved-secrets.ts";
@@ -47,13 +46,6 @@ export interface ScriptRunner {
 
 /** Verbs after which the service is not meant to run here. */
 const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo"]);
-
-/** The outcome of a monitor whose programs may have died with the spawner, the helper process that starts programs. */
-const LOST_WITH_SPAWNER: StillStarting = {
-  outcome: "timeout",
-  reason: "The spawner process ended during the monitor.",
-  isStarting: true,
-};
 
 export class AgentCalls {
   readonly #deps: InstanceDeps;
@@ -103,9 +95,7 @@ export class AgentCalls {
     return this.#secrets.needed();
   }
 
-  plan(call: AgentCall, options?: PlanOptions): CallPlan<AgentOutcome> {
-    // Only a monitor may be abandoned and repeated. Any other call could be left half done.
-    const isRepeatable = options?.mayDefer === true && call.verb === "monitor";
+  plan(call: AgentCall): CallPlan<AgentOutcome> {
     const dispatch = this.#dispatcher.dispatch(call);
     const diagnosis = new TimeoutDiagnosis();
     return {
@@ -116,8 +106,7 @@ export class AgentCalls {
         const describe: DescribeService = async () =>
           this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
         diagnosis.watch(call, signal, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
-        const run = () =>
-          this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal, isRepeatable));
+        const run = () => this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal));
         // Any verb but a monitor may leave processes running, which `asOperation` tracks.
         return call.verb === "monitor" ? run() : asOperation(id, run);
       },
@@ -131,19 +120,13 @@ export class AgentCalls {
   }
 
   /** Runs the dispatcher's steps until it returns the outcome. A step asks either for secrets or for an invocation. */
-  async #perform(
-    call: AgentCall,
-    { steps }: Dispatch,
-    values: Values,
-    signal: AbortSignal,
-    isRepeatable: boolean,
-  ): Promise<AgentOutcome> {
+  async #perform(call: AgentCall, { steps }: Dispatch, values: Values, signal: AbortSignal): Promise<AgentOutcome> {
     const { id } = call.resource;
     const endsMs = linkWait.postpone(performance.now() + call.timeoutMs);
     const record = this.#records.of(id);
     const hadFailedReload = record?.failedReload !== undefined;
 
-    const { lostSpawners } = resourceStarts;
+    const isMonitor = call.verb === "monitor";
     let step = steps.next();
     while (step.done !== true) {
       if (!("call" in step.value)) {
@@ -153,11 +136,9 @@ export class AgentCalls {
         continue;
       }
 
-      const attempt = await this.#attempt({ ...step.value, isRepeatable }, values, signal, endsMs());
+      const attempt = await this.#attempt({ ...step.value, isMonitor }, values, signal, endsMs());
       // The next operation may have begun, and a late answer must not change its record.
       if (signal.aborted) return attempt.outcome;
-      // The attempt is discarded whatever its outcome: the agent may have taken a lost program for a negative answer.
-      if (isRepeatable && resourceStarts.lostSpawners !== lostSpawners) return LOST_WITH_SPAWNER;
       step = steps.next(attempt);
     }
 

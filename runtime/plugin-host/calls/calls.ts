@@ -7,7 +7,6 @@ import { linkWait, runClock } from "../../os/clock.ts";
 import { withResolvers } from "../../os/concurrency.ts";
 import { createController, LONGEST_TIMER_MS, whenAborted } from "../../os/deadline.ts";
 import { poll } from "../../os/poll.ts";
-import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
 import type { CallInFlight } from "../types.ts";
 
@@ -35,16 +34,8 @@ export interface CallPlan<Outcome> {
   aborted(reason: string): Outcome;
 }
 
-export interface PlanOptions {
-  /** The caller accepts the outcome StillStarting, and then repeats the call. */
-  readonly mayDefer: boolean;
-}
-
 export type Planners = {
-  readonly [Kind in CalledKind]: (
-    call: PluginCalls[Kind]["call"],
-    options?: PlanOptions,
-  ) => CallPlan<PluginCalls[Kind]["outcome"]>;
+  readonly [Kind in CalledKind]: (call: PluginCalls[Kind]["call"]) => CallPlan<PluginCalls[Kind]["outcome"]>;
 };
 
 /** The calls in flight. */
@@ -105,10 +96,6 @@ class Call<Outcome> {
     try {
       // Always yields, so that the work begins after the step that requested it.
       await this.#hung.waitForRoom(plan.subject, this.#controller.signal);
-      // Waits for processes that an earlier, aborted call was still starting. The executor has its own deadline, so it
-      // may not have waited for that call's outcome.
-      const starts = resourceStarts.abandonedStarts(plan.subject);
-      if (starts !== undefined) await starts;
       this.#controller.signal.throwIfAborted();
       outcome = await plan.perform(this.#controller.signal);
     } catch (error) {
@@ -156,10 +143,7 @@ class Call<Outcome> {
     this.hasOutcome = true;
     clearTimeout(this.#deadlineTimer);
     this.#controller.abort(why);
-    // No process may start after the outcome of its call: a stop that follows would miss it.
-    const starts = resourceStarts.abandonedStarts(this.plan.subject);
-    if (starts === undefined) this.outcome.resolve(outcome);
-    else void starts.then(() => this.outcome.resolve(outcome));
+    this.outcome.resolve(outcome);
   }
 }
 

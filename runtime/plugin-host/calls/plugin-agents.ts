@@ -147,7 +147,7 @@ export class PluginAgents {
     signal: AbortSignal,
     endsMs: number,
   ): Promise<PluginAttempt> {
-    const { call, configured, isRepeatable } = invocation;
+    const { call, configured, isMonitor } = invocation;
     const { id, type } = call.resource;
     let bound: BoundInstance | undefined;
     let attempt: PluginAttempt;
@@ -167,7 +167,7 @@ export class PluginAgents {
       invocation.begin({ permissions: { ...manifest.permissions }, defaults, ...given({ code }) });
 
       const placement = placementOf(call);
-      const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable, placement });
+      const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isMonitor, placement });
       const caller = UNRECORDED_MONITOR in call.meta ? withoutTraces(full) : full;
       // 0: the context is the function's first argument.
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);

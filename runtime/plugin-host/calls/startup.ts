@@ -73,7 +73,7 @@ function deferDeviceCall(
 export function deferringStartup(planners: Planners, plugins: Plugins, loadAgent: LoadAgent): Planners {
   return {
     ...planners,
-    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call, { mayDefer: true }), loadAgent),
+    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call), loadAgent),
     "fence-device": (call) => deferDeviceCall(call, planners["fence-device"](call), plugins),
   };
 }

@@ -97,8 +97,8 @@ export interface Caller {
 export interface OperationParts extends Pick<HostContext, "placement"> {
   /** The interval of a recurring monitor. */
   readonly intervalMs?: number | undefined;
-  /** The call may be abandoned and repeated, as a monitor may. See `RunContext`. */
-  readonly isRepeatable?: boolean | undefined;
+  /** See `RunContext`. */
+  readonly isMonitor?: boolean | undefined;
 }
 
 export interface CallParts extends OperationParts {
@@ -138,7 +138,7 @@ const MAX_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
 export function createContext(shared: ContextParts, call: CallParts): HostContext {
-  const parts = { ...shared, grants: withResolvedNames(shared.grants, call.signal), isRepeatable: call.isRepeatable };
+  const parts = { ...shared, grants: withResolvedNames(shared.grants, call.signal), isMonitor: call.isMonitor };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { signal } = call;
   // On a remote node, the deadline moves while the link to the cluster is broken.
@@ -193,8 +193,8 @@ function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: Ca
   };
 }
 
-function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, callSignal: AbortSignal): Run {
-  const { grants, limits, childEnvironment, forResource, isRepeatable } = parts;
+function grantedRun(parts: ContextParts & Pick<CallParts, "isMonitor">, callSignal: AbortSignal): Run {
+  const { grants, limits, childEnvironment, forResource, isMonitor } = parts;
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
     await checkProgramOptions(parts, options);
@@ -202,7 +202,7 @@ function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, callS
     const { timeoutMs } = options;
     const run = (signal: AbortSignal) =>
       limits.during("run", () =>
-        runCommand(program, args, options, { signal, childEnvironment, forResource, isRepeatable }),
+        runCommand(program, args, options, { signal, childEnvironment, forResource, isMonitor }),
       );
     if (timeoutMs === undefined) return await run(callSignal);
 

@@ -5,7 +5,7 @@
 // mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 //
 // A token (a random name) and a mark (a number in a resource limit) are inherited by the daemon's descendants. See
-// os/processes/README.md. The spawner is the helper process through which the node starts programs.
+// os/processes/README.md.
 
 import { randomUUID } from "node:crypto";
 import { isMainThread } from "node:worker_threads";
@@ -26,7 +26,6 @@ import { TOKEN_NAME } from "../../os/processes/tokens.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
-import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { AgentLog } from "./agent-log.ts";
@@ -122,10 +121,7 @@ export interface DaemonDeps {
 /** The last process that this node has started for each instance. */
 type Exits = Map<string, Pick<Child, "pid" | "exited">>;
 
-/**
- * How long to wait for the exit status. Its event arrives after /proc shows the exit, all the later from a busy
- * spawner.
- */
+/** How long to wait for the exit status. Its event arrives after /proc shows the exit. */
 const EXIT_EVENT_DELAY_MS = 500;
 /** How long the report of an exit waits for the daemon's last output. */
 const QUOTE_TIMEOUT_MS = 1_000;
@@ -321,10 +317,6 @@ function yieldToEventLoop(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
 
-function isLostWithSpawner(error: unknown): boolean {
-  return error instanceof Error && error.cause instanceof SpawnerLostError;
-}
-
 /** Records the intent, spawns, then records the identity, so that the daemon never runs unrecorded. */
 async function launch(
   program: string,
@@ -357,9 +349,8 @@ async function launch(
     const request = { role: "service", ...started, directory, mark, output: descriptor ?? path } as const;
     child = await startChild(program, request, { signal, forResource, tracking: { token, group } }).catch(
       (error: unknown) => {
-        // If the process may exist, the intent stays, and the next call searches for it.
-        const mayRun = signal.aborted || isLostWithSpawner(error);
-        if (!mayRun) removeRecord(state);
+        // After an abort, the process may exist. The intent then stays, and the next call searches for it.
+        if (!signal.aborted) removeRecord(state);
         throw error;
       },
     );
@@ -443,17 +434,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       })
       .finally(() => launches.delete(state));
     launches.set(state, Promise.allSettled([launched]));
-    try {
-      return await launched;
-    } catch (error) {
-      if (!isLostWithSpawner(error)) throw error;
-
-      // The recorded intent finds the process if it has started. Otherwise the node launches it itself.
-      const identity = await start(program, args, options, call);
-      redactors.set(instance, redact);
-      guardOutput(instance);
-      return identity;
-    }
+    return await launched;
   };
 
   const stop = async (instance: string, options: DaemonStop, signal: AbortSignal, call?: StopCall): Promise<void> => {

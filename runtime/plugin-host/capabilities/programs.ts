@@ -9,7 +9,7 @@ import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { findProgram } from "../../os/programs/find-program.ts";
-import { lostError, startChild, terminateGroup } from "../../os/programs/run.ts";
+import { startChild, terminateGroup } from "../../os/programs/run.ts";
 import { type ProgramStart, startWith } from "../../os/programs/user.ts";
 import type { CallScope } from "./call-scope.ts";
 import { checkPath } from "./files/paths.ts";
@@ -30,8 +30,8 @@ export interface ProgramDeps {
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** The resource, if the plugin is a resource agent. */
   readonly forResource?: string | undefined;
-  /** The call may be abandoned and repeated, as a monitor may. See `RunContext`. */
-  readonly isRepeatable?: boolean | undefined;
+  /** See `RunContext`. */
+  readonly isMonitor?: boolean | undefined;
 }
 
 export async function checkProgramOptions({ params, grants }: ProgramDeps, options: ProgramOptions): Promise<void> {
@@ -66,9 +66,9 @@ function watch(
   void child.exited.then(() => {
     for (const reader of [stdout, stderr]) reader.readAhead(REST_OF_OUTPUT_BYTES);
   });
-  void child.finished.then((status) => {
+  void child.finished.then(() => {
     for (const detach of attached) detach();
-    for (const reader of [stdout, stderr]) reader.finish(status === undefined ? lostError(program) : undefined);
+    for (const reader of [stdout, stderr]) reader.finish();
     release();
   });
 
@@ -84,7 +84,6 @@ function watch(
     async wait() {
       const status = await child.exited;
       scope.signal.throwIfAborted();
-      if (status === undefined) throw lostError(program);
       return status;
     },
     async kill(signal = "SIGTERM") {
@@ -146,7 +145,7 @@ async function start(
 
   const { signal } = scope;
   try {
-    const context = { signal, forResource: parts.forResource, isRepeatable: parts.isRepeatable };
+    const context = { signal, forResource: parts.forResource, isMonitor: parts.isMonitor };
     child = await startChild(found, { role: "program", ...started, directory, hasInput: true, awaitedOutput }, context);
   } catch (error) {
     release();

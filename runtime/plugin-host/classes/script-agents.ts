@@ -116,8 +116,8 @@ export class ScriptAgents implements ScriptRunner {
     if (verb === "action") throw new AgentError("unimplemented", `${plugin} has no operator actions.`);
 
     const { childEnvironment } = this.#deps;
-    const { isRepeatable } = invocation;
-    const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
+    const { isMonitor } = invocation;
+    const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isMonitor };
     const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
     const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
     const command = await agentClass.command(call, run, warn, invocation.configured);

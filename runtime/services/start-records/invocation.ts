@@ -51,8 +51,8 @@ export interface Invocation {
   readonly mayBeBlind?: boolean;
   /** The resource may be running, so an invalid parameter must not prevent the call. */
   readonly isLenient: boolean;
-  /** Set by the host: it has the call repeated if one of its programs is lost. */
-  readonly isRepeatable?: boolean;
+  /** Set by the host: the operation is a monitor. The read-back of a start or stop is not. */
+  readonly isMonitor?: boolean;
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
   /** Must be called just before the agent runs. If it throws, the agent must not run. */

@@ -25,6 +25,7 @@ const RETIRED = [
   "event resources-down",
   "event resources-found",
   "event resources-restored",
+  "event spawner-ended",
 ];
 
 /** The source of the program without the lists. */

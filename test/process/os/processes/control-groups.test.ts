@@ -38,7 +38,7 @@ describe("the control group of an operation", { skip: requires("cgroups", { bash
       (await run(["cat", "/proc/self/cgroup"], context)).stdout.includes(`${basename(unitGroup)}/services/operation-`);
 
     assert.equal(await asOperation("app", () => isInGroup()), true);
-    assert.equal(await asOperation("app", () => isInGroup({ isRepeatable: true })), false);
+    assert.equal(await asOperation("app", () => isInGroup({ isMonitor: true })), false);
     assert.equal(await isInGroup(), false);
     assert.deepEqual(allGroups(), []);
   });

@@ -13,8 +13,8 @@ import { claimNode, markOf } from "../../../../runtime/os/processes/marks.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
 import { eventually } from "../../../eventually.ts";
+import { WAIT_MS } from "../../../lab/command.ts";
 import { requires } from "../../../lab/requires.ts";
-import { freshSpawner, PATIENCE } from "../programs/spawner-fixture.ts";
 
 const STATE_DIRECTORY = `/lost-marks-${process.pid}`;
 /** Starts a process that has dropped all of these, and prints its pid. */
@@ -34,15 +34,15 @@ after(async () => {
 /** Runs the script as the program of a resource, and returns the number that it prints. */
 async function bash(script: string): Promise<number> {
   const context = {
-    signal: AbortSignal.timeout(PATIENCE.timeoutMs),
+    signal: AbortSignal.timeout(WAIT_MS),
     childEnvironment: {},
     forResource: "app",
-    isRepeatable: true,
+    isMonitor: true,
   };
   return Number((await runCommand("bash", ["-c", script], {}, context)).stdout);
 }
 
-const untilMarked = (pid: number) => eventually(() => markOf(pid) === markOf("self"), "the daemon is marked", PATIENCE);
+const untilMarked = (pid: number) => eventually(() => markOf(pid) === markOf("self"), "the daemon is marked");
 
 test("a daemon that is started through runuser is marked again", {
   skip: skip || requires("root", { "/usr/sbin/runuser": "util-linux" }),
@@ -62,19 +62,12 @@ test("a fenced node kills a daemon that no scan has seen yet, and reaps it", { s
 
   await killNodeProcesses(STATE_DIRECTORY);
 
-  await eventually(() => processFacts(daemon) === undefined, "the daemon is gone", PATIENCE);
+  await eventually(() => processFacts(daemon) === undefined, "the daemon is gone");
   assert.equal(processFacts(earlierChild.pid ?? 0)?.ended, false, "a child that the node has not started is spared");
 });
 
 test("reaping orphans takes no exit status from a program", { skip }, async () => {
   const orphans = await Promise.all(Array.from({ length: 100 }, () => bash("sleep 0.01 & echo $!")));
 
-  await eventually(() => orphans.every((pid) => processFacts(pid) === undefined), "all are reaped", PATIENCE);
-});
-
-test("the daemon of a program of the spawner is marked again", { skip }, async (t) => {
-  const spawner = await freshSpawner();
-  t.after(() => spawner.kill());
-
-  await untilMarked(await bash(DAEMON));
+  await eventually(() => orphans.every((pid) => processFacts(pid) === undefined), "all are reaped");
 });

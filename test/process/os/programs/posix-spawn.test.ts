@@ -131,9 +131,7 @@ test("without a fork, a sandbox gets its executable, and reports its end or fail
 test("without a fork, a helper gets large and small messages in order, and ends with its channel", () =>
   assertSameWithoutFork(async () => {
     const messages: unknown[] = [];
-    const helper = startHelper("file-helper", { args: [PROTOCOL, `${process.pid}`] }, (message) =>
-      messages.push(message),
-    );
+    const helper = startHelper({ args: [PROTOCOL, `${process.pid}`] }, (message) => messages.push(message));
     for (const [id, path] of ["x".repeat(1_000_000), "/bin/sh"].entries()) {
       helper.send({ id, name: "checkExecutable", args: [path] });
       await eventually(() => messages.length === id + 2, "the helper has answered");
