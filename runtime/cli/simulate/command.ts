@@ -1,6 +1,5 @@
 // `systole simulate`, with the options of crm_simulate.
 
-import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
 import { checkBoolean, parseOperation } from "../../client/simulate/simulation.ts";
 import type { OperationSpec } from "../../formats/simulate/inject.ts";
@@ -118,41 +117,8 @@ function usage(text: string): SystoleError {
   return new SystoleError("usage", text);
 }
 
-/** Less inlining (V8's default is 920) makes compilation cheaper for a short run. */
-const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
-
-/**
- * V8 flags for planning one CIB. The defaults are tuned for long runs, and cost a quarter more for 1,000 resources.
- *
- * - Collect type feedback from the first call and optimise sooner (the default budget is 132 KiB), so that a second
- *   plan runs optimised code. With the lower budget alone, V8 optimises for the wrong types.
- * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
- */
-const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scavenge"];
-
-/**
- * Further flags, only for Node.js 20. Later releases have other compilers, and print an error for a flag that they
- * lack.
- *
- * - A lower interrupt budget, so that V8 optimises sooner.
- * - No pretenuring: all objects of a plan die together, and each change of V8's guess discards the optimised code that
- *   allocates them.
- * - No inlined array methods: an inlined `map` returns another kind of array than the built-in `map`, which deoptimises
- *   all code that reads it.
- * - No loop peeling: it compiles the body of each loop twice.
- */
-const NODE_20_FLAGS = [
-  "--interrupt-budget=10000",
-  "--no-allocation-site-pretenuring",
-  "--no-turbo-inline-array-builtins",
-  "--no-turbo-loop-peeling",
-];
-if (process.versions.node.startsWith("20.")) SINGLE_CIB_FLAGS.push(...NODE_20_FLAGS);
-
 async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<number> {
   const { batch, profile } = options;
-  for (const setting of SHORT_RUN_FLAGS) setFlagsFromString(setting);
-  if (batch === undefined) for (const setting of SINGLE_CIB_FLAGS) setFlagsFromString(setting);
   if (batch !== undefined) {
     if (options.outDir === undefined) throw usage("--batch needs --out-dir DIRECTORY to write to.");
     return runBatch(io, batch, options.outDir, options.family);
