@@ -1,7 +1,7 @@
 // Formats and edits the text of a node's configuration file. Edits preserve the rest of the text, because operators
 // maintain this file too.
 
-import { memberRanges } from "../../formats/json.ts";
+import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
 import type { QuorumRules } from "../../kernel/quorum/types.ts";
@@ -75,16 +75,16 @@ export function withNode(text: string, name: string): string {
 
 /** Replaces the value of a top-level key. A key that the file lacks is added at its end. */
 function replaced(text: string, key: keyof ConfigFile, valueText: (indent: string) => string): string {
-  const members = memberRanges(text);
-  // Of a repeated key, the last one counts.
-  const member = members.findLast((one) => one.key === key);
-  const range = member ?? members.at(-1);
+  const { body } = parse(text, { ranges: true });
+  const members = body.type === "Object" ? body.members : [];
+  const member = members.find(({ name }) => (name.type === "String" ? name.value : name.name) === key);
+  const range = (member ?? members.at(-1))?.value.range;
   assert(range !== undefined, "an empty configuration is refused before");
 
-  const lineStart = text.lastIndexOf("\n", range.start) + 1;
+  const lineStart = text.lastIndexOf("\n", range[0]) + 1;
   const indent = /^\s*/.exec(text.slice(lineStart))?.[0] ?? "";
-  const head = member === undefined ? `${text.slice(0, range.end)},\n${indent}"${key}": ` : text.slice(0, range.start);
-  return `${head}${valueText(indent)}${text.slice(range.end)}`;
+  const head = member === undefined ? `${text.slice(0, range[1])},\n${indent}"${key}": ` : text.slice(0, range[0]);
+  return `${head}${valueText(indent)}${text.slice(range[1])}`;
 }
 
 /** Converts to the form in the file, without defaults. */

@@ -3,7 +3,7 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { parseJsonWithComments } from "../../formats/json.ts";
+import { evaluate, parse } from "@humanwhocodes/momoa";
 import { isRecord } from "../../kernel/objects.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
 import { errorText } from "../../os/errors.ts";
@@ -27,7 +27,7 @@ export function readDenoSettings(file: string, root: string): Settings {
       throw new Error(`it is not a file in ${root}`);
 
     const text = new TextDecoder().decode(readFileBounded(file, MAX_SETTINGS_BYTES)).trimEnd();
-    const settings = parseJsonWithComments(text || "{}");
+    const settings = evaluate(parse(text || "{}", { mode: "jsonc", allowTrailingCommas: true }));
     if (isRecord(settings)) return settings;
     throw new Error("it is not an object");
   } catch (error) {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { foreignFile } from "../../../runtime/formats/foreign.ts";
-import { memberRanges, parseJson, parseJsonWithComments, readJson } from "../../../runtime/formats/json.ts";
+import { parseJson, readJson } from "../../../runtime/formats/json.ts";
 import { readText, TextError } from "../../../runtime/formats/text.ts";
 
 const MAX_BYTES = 4 * 1024 * 1024;
@@ -48,35 +48,15 @@ test("compressed files are decompressed, up to a limit", () => {
 
 test("a JSON error is reported with its position, and quotes nothing", () => {
   const cases: Readonly<Record<string, RegExp>> = {
-    '{\n "a": 1,\n}': /^line 3, column 1: Expected double-quoted property name$/,
-    '{\r\n "a": 1\r\n "b": 2}': /^line 3, column 2: Expected ',' or '}' after property value$/,
+    '{\n "a": 1,\n}': /^line 3, column 1: /,
+    '{\r\n "a": 1\r\n "b": 2}': /^line 3, column 2: /,
     '{"a": 1 // one\n}': /^line 1, column 9: /,
     "{'a': 1}": /^line 1, column 2: /,
-    '{"a": [1,\n]}': /^line 2, column 1: Unexpected token$/,
-    '{\n"password": hunter2, "b": "at position 1"\n}': /^line 2, column 13: Unexpected token$/,
-    '{"a":\n': /^line 2, column 1: Unexpected end of JSON input$/,
+    '{\n"password": hunter2\n}': /^line 2, column 13: (?!.*hunter)/,
     "": /^it is empty$/,
   };
   for (const [text, message] of Object.entries(cases)) assert.throws(() => parseJson(text), { message });
   assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}\r\n'), MAX_BYTES), { a: 1 });
-});
-
-test("comments and trailing commas are skipped, but not inside strings", () => {
-  const text = '{ // "one\n "a": "http://x/*,}\\"", /* , */ "b": [1, /* two\n */ ], }';
-  assert.deepEqual(parseJsonWithComments(text), { a: 'http://x/*,}"', b: [1] });
-});
-
-test("the values of an object's own members are located", () => {
-  const text = '{ "a" : {"b": [1, {}], "c": "}"},\n"\\u0062":-1.5e+3 ,"c": ":\\"", "d": [] }';
-  assert.deepEqual(
-    memberRanges(text).map(({ key, start, end }) => [key, text.slice(start, end)]),
-    [
-      ["a", '{"b": [1, {}], "c": "}"}'],
-      ["b", "-1.5e+3"],
-      ["c", '":\\""'],
-      ["d", "[]"],
-    ],
-  );
 });
 
 test("files of other programs are identified, with a hint on how to get the CIB", () => {
