@@ -10,7 +10,6 @@ const FOREIGN = [
   "authoring/real-service/verdicts.ts",
   "cli/suggestions.ts",
   "formats/foreign.ts",
-  "formats/json.ts",
   "migration/import/heartbeat-file.ts",
   "migration/import/keepalived/scripts.ts",
   "migration/import/keepalived/statements.ts",
