@@ -135,6 +135,11 @@ export class Offering {
       return;
     }
 
+    if (message.status !== undefined) {
+      candidate.status = message.status;
+      fetching.status = false;
+    }
+
     if (message.log !== undefined && fetching.log) {
       const extended = extendLog(this.#deps.log, message.log);
       if (typeof extended === "string") {
@@ -151,11 +156,6 @@ export class Offering {
       fetching.log = false;
     } else if (fetching.log && from === holderOfBestLog(this.#deps.self, this.#states)) {
       fetching.log = false;
-    }
-
-    if (message.status !== undefined) {
-      candidate.status = message.status;
-      fetching.status = false;
     }
 
     this.#offerWhenComplete();

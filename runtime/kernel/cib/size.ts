@@ -41,7 +41,8 @@ export function bytesOfChanges(changes: readonly CibChange[]): number {
 /** False if the members would drop the entry with these changes. */
 export function fitsOneMessage(changes: readonly CibChange[]): boolean {
   const { changesOfPatchset, patchsetBytes } = MESSAGE_LIMITS;
-  if (changes.length > changesOfPatchset) return false;
+  // The entry has one more change, which sets the version.
+  if (changes.length + 1 > changesOfPatchset) return false;
 
   let bytes = bytesOfChanges(changes);
   for (const change of changes) {

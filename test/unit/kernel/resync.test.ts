@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/batcher.ts";
 import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
 import { MembershipNet } from "../../sim/membership-net.ts";
-import { Cluster, property, sha256 } from "./cluster.ts";
+import { Cluster, nodeState, property, sha256 } from "./cluster.ts";
 
 /** Three nodes in one view. Every message passes through `spoil`, which may alter it or drop it. */
 function clusterWith(spoil: (message: KernelMessage) => KernelMessage | undefined): Cluster {
@@ -60,6 +60,32 @@ test("a member whose configuration has diverged gets the whole document", () => 
   cluster.view([1, 2, 3]);
   cluster.run(20);
   assertAllHave(cluster, "first");
+});
+
+test("a coordinator that fetches entries which do not fit gets the whole document, and the status too", () => {
+  let spoilt = 0;
+  const cluster = clusterWith((message) => {
+    if (message.type !== "fetched" || message.log?.difference !== "entries" || message.status === undefined)
+      return message;
+    spoilt += 1;
+    const entries = message.log.entries.map((entry) => ({ ...entry, index: entry.index + 1 }));
+    return { ...message, log: { ...message.log, entries } };
+  });
+  // Only node 3 gets the last changes of the coordinator.
+  cluster.ask(1, { id: "s", edits: [{ edit: "put", parent: [{ name: "status" }], element: nodeState(1, "up") }] });
+  cluster.ask(1, { id: "a", edits: [property("first")] });
+  for (let elapsedMs = 0; elapsedMs < BATCH_WAIT_MS + 10; elapsedMs += 1) {
+    cluster.channels.delete("1 2");
+    cluster.run(1);
+  }
+  cluster.crash(1);
+
+  cluster.view([2, 3]);
+  cluster.run(20);
+
+  assert.equal(spoilt, 1);
+  assert.equal(cluster.node(2).kernel.standing?.established, true);
+  assert.match(JSON.stringify(cluster.node(2).kernel.cib), /"first"/);
 });
 
 test("a member that falls behind repeatedly stops, since resynchronization does not help", () => {
