@@ -95,16 +95,21 @@ async function openConnection(url: URL, host: string, options: FetchOptions, gra
   return await connectTo(target, ended, tunnel);
 }
 
+/** A health check takes `UND_ERR_SOCKET` for a full server, which drops a connection that it had meant to keep. */
+function codeOfCut({ httpVersion, headers }: IncomingMessage): string {
+  const isKeptAlive = httpVersion === "1.1" && headers.connection?.toLowerCase() !== "close";
+  if (isKeptAlive) return "UND_ERR_SOCKET";
+  return "content-length" in headers ? "UND_ERR_RES_CONTENT_LENGTH_MISMATCH" : "HPE_INVALID_EOF_STATE";
+}
+
 function exchange(request: ClientRequest, body: string, address: string): Promise<FetchResult> {
   return new Promise((resolve, reject) => {
     let incoming: IncomingMessage | undefined;
     let reset: Error | undefined;
     request.once("response", (response) => {
       incoming = response;
-      const cut =
-        "content-length" in response.headers ? "UND_ERR_RES_CONTENT_LENGTH_MISMATCH" : "HPE_INVALID_EOF_STATE";
       wholeResponse(response, address).then(resolve, (error: unknown) =>
-        reject(error instanceof AgentError ? error : (reset ?? codedError(cut))),
+        reject(error instanceof AgentError ? error : (reset ?? codedError(codeOfCut(response)))),
       );
     });
 

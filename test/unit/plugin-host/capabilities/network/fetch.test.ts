@@ -105,7 +105,8 @@ test("a close, a reset and a cut response have the system codes that stored plug
   const cases: readonly (readonly [(socket: Socket) => void, string])[] = [
     [(socket) => socket.end(), "UND_ERR_SOCKET"],
     [(socket) => socket.resetAndDestroy(), "ECONNRESET"],
-    [(socket) => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nof"), "UND_ERR_RES_CONTENT_LENGTH_MISMATCH"],
+    [(socket) => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nof"), "UND_ERR_SOCKET"],
+    [(socket) => socket.end("HTTP/1.0 200 OK\r\nContent-Length: 3\r\n\r\nof"), "UND_ERR_RES_CONTENT_LENGTH_MISMATCH"],
   ];
   for (const [answer, systemCode] of cases)
     await assert.rejects(fetchBuffered(await scripted(t, answer), {}, never, everything), { systemCode });
