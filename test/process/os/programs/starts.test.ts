@@ -118,6 +118,7 @@ test("each turn of the event loop makes one queued start, and a fence agent over
   const queued = Array.from({ length: 10 }, () => spawnInTurn(TRUE, never).then(() => (started += 1)));
 
   await startChild(TRUE.file, TRUE, { signal: never });
+  await nextTurn();
   assert.ok(started < queued.length);
   for (let before = started; started < queued.length; before = started) {
     await nextTurn();
