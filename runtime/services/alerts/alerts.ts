@@ -6,25 +6,29 @@
 // side's coordinator sends its own, and `primary` marks the authoritative one. Nothing waits for a delivery.
 
 import type { Alert } from "../../../sdk/mod.ts";
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
+import { configuredNode } from "../../model/cib/sections.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { isBookkeeping } from "../../model/passive-attributes.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
+import { compareText } from "../../model/values/text.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { OutageQuery, OutagesFound, UnseenLoss } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
-import { attributeChanges } from "./attribute-changes.ts";
 import { OwnedDegradations } from "./degradations.ts";
 import {
   type AlertEvent,
@@ -95,6 +99,31 @@ interface Routing {
   readonly isSummary?: boolean;
   /** The alert ends a failure of which `failures-only` recipients were told. Those with `outage-ends` get it too. */
   readonly isAllClear?: boolean;
+}
+
+/** A null value means removed. */
+interface AttributeChange {
+  readonly name: string;
+  readonly value: string | null;
+}
+
+/** Permanent, then transient attributes; the latter take precedence. */
+function sourcesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
+  return [configuredNode(cib, nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
+}
+
+/** Diffs a node's permanent and transient attributes between two CIBs. Sorted by name. */
+function attributeChanges(before: Element, after: Element, nodeId: string, moment: Moment): AttributeChange[] {
+  const oldSources = sourcesOf(before, nodeId);
+  const newSources = sourcesOf(after, nodeId);
+  if (oldSources.every((source, at) => source === newSources[at])) return [];
+  const valuesOf = (cib: Element) => nodeAttributes(configurationAt(cib, moment), nodeId, nodeState(cib, nodeId));
+  const old = valuesOf(before);
+  const fresh = valuesOf(after);
+  const changes: AttributeChange[] = [];
+  for (const [name, value] of fresh) if (old.get(name) !== value) changes.push({ name, value });
+  for (const name of old.keys()) if (!fresh.has(name)) changes.push({ name, value: null });
+  return changes.sort((a, b) => compareText(a.name, b.name));
 }
 
 export class Alerts implements Machine<AlertsInput, AlertsEffect> {

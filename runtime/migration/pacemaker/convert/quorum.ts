@@ -1,14 +1,15 @@
 // Decides how the converted cluster fails over. Where Pacemaker's way has no safe counterpart, the operator must
 // choose.
 
+import { FAILOVER_CHOICES } from "../../../client/cluster/failover-choices.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { fenceDevicesOf, isDisabled } from "../../../model/cib/resources.ts";
+import { formatStateful, statefulResources, unfencedEdits, unfencedObstacle } from "../../../model/unfenced.ts";
 import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
 import type { ConfigFile } from "../../../protocol/config-schema.ts";
 import type { CorosyncSettings } from "../../import/corosync-settings.ts";
-import { blocking, type Choices, difference, type FailoverMode, note } from "../types.ts";
+import { blocking, type Choices, difference, type FailoverMode, type MigrationNote, note } from "../types.ts";
 import type { Draft } from "./draft.ts";
-import { convertUnfenced, unfencedChoice } from "./unfenced.ts";
 
 const ARBITER = "Set up an arbiter (docs/operate/quorum.md), and add --arbiter URL.";
 
@@ -38,6 +39,41 @@ function tiesOf({ quorum }: ConfigFile, corosync: CorosyncSettings, { keepsCoros
     isTwoNode: quorum?.twoNode === true || (keepsCorosync && corosync.twoNode),
     keepsDevice: keepsCorosync && corosync.hasDevice,
   };
+}
+
+const HOW: Readonly<Record<(typeof FAILOVER_CHOICES)[number]["name"], string>> = {
+  "A fence device": "add it to Pacemaker first, and set stonith-enabled=true",
+  "A watchdog with an arbiter": "--watchdog /dev/watchdog --arbiter URL",
+  "The unfenced mode": "--unfenced",
+};
+
+function unfencedChoice(): MigrationNote {
+  const choices = FAILOVER_CHOICES.map(
+    ({ name, consequence }, at) => `(${at + 1}) ${name}: ${HOW[name]}. ${consequence}`,
+  );
+  const text = `These two nodes have no fencing. Under Systole they fail over only with one of these: ${choices.join(" ")}`;
+  return blocking("failover-choice", text);
+}
+
+/** Converts a cluster without fencing to the unfenced mode. */
+function convertUnfenced(draft: Draft, { force = false }: Choices): void {
+  if (draft.properties.fencingEnabled) {
+    const text = "This cluster has fencing, which the unfenced mode would disable. Leave out --unfenced.";
+    draft.report(blocking("fencing-enabled", text));
+    return;
+  }
+  draft.edit(unfencedEdits(draft.cib, true, { force }));
+
+  const stateful = statefulResources(draft.cib);
+  if (stateful.length > 0 && !force) {
+    const remedy = `If that does no harm, add --stateless ${stateful.join(",")}. Otherwise use fencing, or accept the risk with --force.`;
+    draft.report(blocking("not-stateless", `${formatStateful(stateful)} ${remedy}`));
+    return;
+  }
+  if (stateful.length > 0) draft.report(difference("not-stateless", formatStateful(stateful)));
+
+  const obstacle = unfencedObstacle(draft.cib);
+  if (obstacle !== undefined) draft.report(blocking("unfenced-refused", obstacle));
 }
 
 /**
