@@ -45,7 +45,7 @@ client:  {"id":2,"method":"why","params":{"resource":"wbe"},"featureLevel":8}
 node:    {"id":2,"error":{"code":"not-found","message":"…"}}
 \`\`\`
 
-The *feature level* is a number that identifies what a release can do. If the node's \`hello\` has a \`featureLevel\`, send your client's level in each request, and ignore any members and pushes that you do not know. If \`hello\` has none, do not send one. A request without a level gets a response that is limited to the members that the oldest clients know, because those clients reject any others.
+The *feature level* is a number that identifies what a release can do. A request may state the level of its client. Ignore any members and pushes that you do not know, because a later release may add some.
 
 ## Limits
 

@@ -203,7 +203,7 @@ export const API = {
     result: changeOutcomeSchema,
     access: { role: "change", acl: "custom" },
   },
-  /** Says why ACLs would refuse these edits of the caller, if they would. Changes nothing. Since feature level 6. */
+  /** Says why ACLs would refuse these edits of the caller, if they would. Changes nothing. */
   "acl-check": {
     params: closed({ edits: changeRequestSchema.properties.edits }),
     result: closed({ refusal: Type.Optional(Type.String()) }),
@@ -213,31 +213,31 @@ export const API = {
   "cib-check": {
     params: closed({
       configuration: elementSchema,
-      /** Feature level 6, for administrators: offered bundles that stand in for the plugins of their names. */
+      /** For administrators: offered bundles that stand in for the plugins of their names. */
       plugins: Type.Optional(Type.Array(sha512, { maxItems: 256 })),
     }),
     result: closed({ problems: Type.Array(problemSchema) }),
     access: { role: "readOnly", acl: "custom" },
   },
-  /** Feature level 7. Tells where the data of these resources would lie on each member. They need not be configured. */
+  /** Tells where the data of these resources would lie on each member. They need not be configured. */
   survey: {
     params: closed(surveyRequest),
     result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...surveyResponse })) }),
     access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
   },
-  /** Feature level 7. Runs the preflight check of a resource on a member. The parameters need not be configured. */
+  /** Runs the preflight check of a resource on a member. The parameters need not be configured. */
   preflight: {
     params: closed({ node: Type.String(), ...preflightRequest }),
     result: closed(preflightResponse),
     access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
   },
-  /** Feature level 8. Asks systemd on each member for the timeouts of a unit, and for what else can start it. */
+  /** Asks systemd on each member for the timeouts of a unit, and for what else can start it. */
   "unit-inspect": {
     params: closed(unitRequest),
     result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...unitInspectionSchema.properties })) }),
     access: { role: "change", acl: "writes-all", reveals: "how any systemd unit is configured" },
   },
-  /** Feature level 7. Has a member check a service at a virtual IP of the configuration, for a drill. */
+  /** Has a member check a service at a virtual IP of the configuration, for a drill. */
   "service-check": {
     params: closed({ nodeId: Type.Integer(), ...checkRequest }),
     result: closed(checkResponse),
@@ -263,7 +263,7 @@ export const API = {
   },
   /**
    * Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening
-   * is committed before the response. `increment` (feature level 6) adds to its value atomically.
+   * is committed before the response. `increment` adds to its value atomically.
    */
   request: {
     params: closed({ request: serviceRequestSchema }),
@@ -320,7 +320,7 @@ export const API = {
     result: closed({ observations: Type.Array(observationSchema) }),
     access: { role: "readOnly", acl: "reads-all" },
   },
-  /** Returns the outages of each service and their incidents, from this time on. Since feature level 6. */
+  /** Returns the outages of each service and their incidents, from this time on. */
   availability: {
     params: closed({ sinceEpochMs: Type.Number({ minimum: 0 }) }),
     result: recordSchema,
@@ -365,7 +365,7 @@ export const API = {
   },
   /**
    * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens
-   * access, and cannot be changed again. Since feature level 6.
+   * access, and cannot be changed again.
    */
   "act-as": {
     params: closed({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }),
@@ -382,7 +382,7 @@ export const API = {
   checkup: {
     params: closed({
       asksScripts: Type.Optional(
-        Type.Boolean({ description: "Also runs the monitors of scripts, to find stray copies. From feature level 8." }),
+        Type.Boolean({ description: "Also runs the monitors of scripts, to find stray copies." }),
       ),
     }),
     result: closed({ nodes: Type.Array(healthCheckSchema) }),
