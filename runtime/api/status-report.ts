@@ -77,6 +77,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     fencingHistory: machine.fencingHistory,
     acceptsLoss: rules.acceptLoss,
     alertProblems: machine.alertProblems,
+    failingSinks: machine.failingSinks,
     ...(disabledObservers.length === 0 ? {} : { disabledObservers }),
     fencingProblems: host.fencingProblems,
     distrustedDevices: machine.distrustedDevices,

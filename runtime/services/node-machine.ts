@@ -51,6 +51,8 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly isCrowded: boolean;
   /** Messages about failing alert recipients. */
   readonly alertProblems: readonly string[];
+  /** The paths of the alerts with a failing recipient. */
+  readonly failingSinks: readonly string[];
   plannedWork(epochMs: number): ClusterStatus["plannedWork"];
   /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
   readonly fencingProblems: readonly string[];

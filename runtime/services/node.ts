@@ -181,6 +181,10 @@ class ClusterNode implements NodeMachine {
     return this.#router.alerts.problems;
   }
 
+  get failingSinks(): readonly string[] {
+    return this.#router.alerts.failingSinks;
+  }
+
   plannedWork(epochMs: number): ClusterStatus["plannedWork"] {
     return this.#router.alerts.plannedWork(epochMs);
   }

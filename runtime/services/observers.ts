@@ -68,6 +68,10 @@ export class GuardedAlerts {
     return this.#alerts.run(({ problems }) => problems) ?? [];
   }
 
+  get failingSinks(): readonly string[] {
+    return this.#alerts.run(({ failingSinks }) => failingSinks) ?? [];
+  }
+
   plannedWork(epochMs: number): ClusterStatus["plannedWork"] {
     return this.#alerts.run(({ plannedWork }) => plannedWork.status(epochMs));
   }

@@ -170,6 +170,10 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return [...this.#recipients.values()].flatMap(({ problem }) => (problem === undefined ? [] : [problem]));
   }
 
+  get failingSinks(): readonly string[] {
+    return [...this.#recipients.values()].flatMap(({ problem, path }) => (problem === undefined ? [] : [path]));
+  }
+
   deadlineMs(): number | undefined {
     let first = earliest(this.#degradations.deadlineMs(), this.#outages.deadlineMs());
     for (const recipient of this.#recipients.values()) first = earliest(first, recipient.deadlineMs());

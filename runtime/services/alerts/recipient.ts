@@ -65,6 +65,10 @@ export class Recipient {
     this.#failuresInARow = 0;
   }
 
+  get path(): string {
+    return this.#sink.path;
+  }
+
   get callId(): number | undefined {
     return this.#call?.id;
   }

@@ -349,7 +349,8 @@ test("recipients are added and removed with the configuration, and a removal dro
   harness.cluster.input(1, { type: "attribute", name: "x", value: "1" });
   harness.cluster.run(500);
   assert.deepEqual(new Set(received), new Set(["other"]));
-  for (const { machine } of harness.cluster.nodes) assert.deepEqual(machine.alertProblems, []);
+  for (const { machine } of harness.cluster.nodes)
+    assert.deepEqual([machine.alertProblems, machine.failingSinks], [[], []]);
 });
 
 test("more recipients than the limit are reported as a problem", () => {
@@ -374,6 +375,7 @@ test("a recipient that cannot work on this node is reported as soon as it is con
     /^Alerts to ops \(systole:webhook\) cannot be delivered from n1: There is no alert/,
   );
   assert.equal(harness.cluster.node(1).machine.alertProblems.length, 1);
+  assert.deepEqual(harness.cluster.node(1).machine.failingSinks, ["systole:webhook"]);
 });
 
 test("a cluster without alerts makes no call", () => {
