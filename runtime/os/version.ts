@@ -26,3 +26,8 @@ export function buildVersion(): string {
 export function releaseVersion(version = buildVersion()): string {
   return version.replace(/\+.*/, "");
 }
+
+/** Two commits of the same release have no order. */
+export function isLaterRelease(version: string, other: string): boolean {
+  return releaseVersion(version).localeCompare(releaseVersion(other), "en", { numeric: true }) > 0;
+}

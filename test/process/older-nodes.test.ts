@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
+import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
 const skip = releaseMissing("ed5e587", LATEST_RELEASE);
@@ -85,4 +86,19 @@ test("a node that has started first waits too, until the older one has gone or i
   cluster.start(old);
   await cluster.together(old, fresh);
   assert.doesNotMatch(cluster.status(fresh)?.problems.join() ?? assert.fail(), /0\.4\.0/);
+});
+
+test("upgrade check refuses a cluster whose remote node is too old", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const remotes = await RemoteNodes.create(cluster);
+  const [n1, r1 = assert.fail()] = [cluster.node("n1"), ...remotes.nodes];
+  await cluster.startAll(releaseProgram(LATEST_RELEASE));
+  await cluster.give(n1, configuration(cluster, { resources: remotes.connections() }));
+  await remotes.start(r1, {}, releaseProgram("ed5e587"));
+  await remotes.join(r1, n1);
+  await remotes.online(n1, r1);
+
+  const { out } = await cluster.systole(n1, "upgrade", "check", "--config", n1.configPath, "--json");
+
+  assert.equal(JSON.parse(out).error?.code, "node-too-old");
 });

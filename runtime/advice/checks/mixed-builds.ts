@@ -1,6 +1,6 @@
 // Finds the members that do not run the newest build of their cluster.
 
-import { releaseVersion } from "../../os/version.ts";
+import { isLaterRelease } from "../../os/version.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Problem } from "../problem.ts";
 import { problem } from "../table.ts";
@@ -13,11 +13,11 @@ interface Build {
   readonly featureLevel: number;
 }
 
-/** Compares by feature level, then by release. Two commits of the same release have no order. */
+/** Compares by feature level, then by release. */
 function isNewer(build: Build, other: Build): boolean {
   if (build.featureLevel !== other.featureLevel) return build.featureLevel > other.featureLevel;
   if (build.version === undefined || other.version === undefined) return false;
-  return releaseVersion(build.version).localeCompare(releaseVersion(other.version), "en", { numeric: true }) > 0;
+  return isLaterRelease(build.version, other.version);
 }
 
 function differenceText(build: Build, newest: Build): string | undefined {

@@ -7,7 +7,7 @@ import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { releasedCode, rulesOf } from "../../advice/table.ts";
 import { MIN_MEMBER_LEVEL, PREVIOUS_RELEASE } from "../../kernel/release.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
-import { releaseVersion } from "../../os/version.ts";
+import { isLaterRelease, releaseVersion } from "../../os/version.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
@@ -39,6 +39,12 @@ export async function checkUpgrade(
   const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
   requireWholeCib(report.cib);
   const status = statusOfReport(report);
+
+  // Remote nodes and the replicas of bundles are in no view.
+  const tooOld = status.nodes
+    .filter(({ connection, version }) => connection && version && isLaterRelease(PREVIOUS_RELEASE, version))
+    .map(({ name }) => name);
+  refuseOlderNodes(tooOld, `work with ${release}`, `${remedy} A bundle is upgraded by its restart.`);
 
   // The nodes that still need the upgrade. The replicas of a bundle do not count: each gets the release of its node at
   // its next start.
