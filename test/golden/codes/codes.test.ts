@@ -19,6 +19,7 @@ const LISTED = [
 
 /** Released codes of conditions that cannot arise any more. */
 const RETIRED = [
+  "error unknown-encoding",
   "event promoted-down",
   "event recovery-ended",
   "event resources-disabled",
