@@ -14,7 +14,8 @@ import type { Permissions } from "./permissions.ts";
 import type { PreflightResult } from "./preflight-result.ts";
 import type { ProcessLimits } from "./process-limits.ts";
 import type { CopyOptions, DaemonCopy, ListenAddress, LiveProcess, ProcessIdentity } from "./processes/types.ts";
-import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
+import type { Shell } from "./shell.ts";
+import type { Http, ProgramOptions, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
 export type { ProcessIdentity };
 
@@ -110,7 +111,7 @@ export interface Daemon {
   /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
   /** @internal For `checkDaemon`. */
-  check?(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
+  check(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
   /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
   adopt(): Promise<DaemonState>;
   /**
@@ -121,14 +122,14 @@ export interface Daemon {
   /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
   /** @internal For the function `findCopies`. */
-  findCopies?(
+  findCopies(
     program: string,
     args: readonly string[],
     addresses: readonly ListenAddress[],
     options?: CopyOptions,
   ): Promise<readonly DaemonCopy[]>;
   /** @internal For the function `stopCopy`. */
-  stopCopy?(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
+  stopCopy(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
   /** Use the function `adoptCopy`, which also checks that a maintenance has come before. */
   adoptCopy?(identity: ProcessIdentity): Promise<boolean>;
 }

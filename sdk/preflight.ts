@@ -24,7 +24,7 @@ export async function checkDaemon(
   args: readonly string[] = [],
   options: DaemonOptions = {},
 ): Promise<PreflightResult> {
-  return (await daemon.check?.(program, args, options)) ?? { unknown: `${program} cannot be checked here.` };
+  return await daemon.check(program, args, options);
 }
 
 /** For `preflight`: whether a file or directory exists. Needs `permissions.read` for it, or for a file below it. */

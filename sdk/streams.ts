@@ -42,12 +42,6 @@ export interface SubprocessOptions extends ProgramOptions {
   readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
 }
 
-/** @internal Options of `ctx.shell`. */
-export interface ShellOptions extends SubprocessOptions {
-  /** Runs the script in `/bin/sh`. */
-  readonly posix?: boolean;
-}
-
 /** Options of `ctx.spawn`. */
 export interface SpawnOptions extends SubprocessOptions {
   /**
@@ -82,9 +76,6 @@ export interface Subprocess {
  * Starts a program without a shell, under `permissions.run`. Rejects like `run` when it cannot be started.
  */
 export type Spawn = (program: string, args?: readonly string[], options?: SpawnOptions) => Promise<Subprocess>;
-
-/** @internal Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`. */
-export type Shell = (script: string, options?: ShellOptions) => Promise<Subprocess>;
 
 /** A version of TLS. Those before 1.2 need `permissions.legacyTls`. */
 export type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";

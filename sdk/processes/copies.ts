@@ -1,12 +1,7 @@
 // Finds, adopts and stops copies of a daemon that the instance has not started.
 
 import type { Daemon, DaemonStop, Placement } from "../context.ts";
-import { AgentError } from "../errors.ts";
 import type { CopyOptions, DaemonCopy, ListenAddress, ProcessIdentity } from "./types.ts";
-
-function unsupported(capability: string): never {
-  throw new AgentError("unimplemented", `This context has no ctx.${capability}.`);
-}
 
 /**
  * Lists the processes that run this command or listen on one of the addresses, oldest first. The command needs
@@ -20,7 +15,7 @@ export async function findCopies(
   addresses: readonly ListenAddress[] = [],
   options: CopyOptions = {},
 ): Promise<readonly DaemonCopy[]> {
-  return await (daemon.findCopies?.(program, args, addresses, options) ?? unsupported("daemon.findCopies"));
+  return await daemon.findCopies(program, args, addresses, options);
 }
 
 /**
@@ -50,5 +45,5 @@ export async function stopCopy(
   identity: ProcessIdentity,
   options: Omit<DaemonStop, "to"> = {},
 ): Promise<void> {
-  await (daemon.stopCopy?.(identity, options) ?? unsupported("daemon.stopCopy"));
+  await daemon.stopCopy(identity, options);
 }

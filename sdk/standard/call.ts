@@ -8,7 +8,6 @@ import type {
   FileReader,
   FileWriter,
   Http,
-  Shell,
   Spawn,
   TcpClient,
   TcpServer,
@@ -16,6 +15,7 @@ import type {
   UnixClient,
 } from "../mod.ts";
 import { AgentError, isAgentError } from "../mod.ts";
+import type { Shell } from "../shell.ts";
 import { toSystemError } from "./errors.ts";
 
 /** A context with every capability. Those that are not granted reject with a denial. */

@@ -2,7 +2,8 @@
 
 import type { Run, RunOptions, RunResult } from "../context.ts";
 import { AgentError } from "../errors.ts";
-import type { ExitStatus, Shell, Spawn, Subprocess } from "../streams.ts";
+import type { Shell } from "../shell.ts";
+import type { ExitStatus, Spawn, Subprocess } from "../streams.ts";
 import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
 import { unscripted } from "./unscripted.ts";
 
@@ -106,7 +107,7 @@ class Subprocesses {
   }
 }
 
-/** @internal Creates `run`, `spawn` and `shell`. Each command adds a line to `history`. */
+/** Creates `run`, `spawn` and `shell`. Each command adds a line to `history`. */
 export function fakePrograms(
   world: { readonly commands?: Readonly<Record<string, ScriptedRun>> },
   history: string[],

@@ -1,8 +1,7 @@
 // Builds the `ctx` of one call. It has only the declared capabilities; each checks the grants first, and is revoked at
 // the deadline. Sandboxed plugins reach it through sandbox/host-calls.ts, and transports get it directly.
 //
-// A grant is an approved permission of the plugin's manifest (grants.ts). `guard` wraps a capability so that it fails
-// once the call has ended. ../README.md defines the other terms.
+// `guard` wraps a capability so that it fails once the call has ended.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError, commandTimeout } from "../../../sdk/errors.ts";
@@ -76,7 +75,7 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
   readonly attributes?: Attributes;
   /** Files and streams, created on first use. They always exist, and deny what is not granted. */
   readonly io: () => HostIo;
-  readonly processes?: Required<Processes>;
+  readonly processes?: Processes;
   readonly cluster?: Cluster;
   readonly record?: SharedRecord;
   readonly schedule?: Schedule;
@@ -336,7 +335,7 @@ function keyOf({ pid, startTicks, bootId: boot }: ProcessIdentity): string {
 }
 
 /** `ctx.processes`. Only processes that this call has found by a granted marker or pid can be signalled. */
-function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard, known: Found): Required<Processes> {
+function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard, known: Found): Processes {
   keepMemoryReader();
 
   const send = async (identities: readonly ProcessIdentity[], signal: NodeJS.Signals): Promise<void> => {

@@ -65,7 +65,7 @@ interface StartCall {
   readonly forResource: string | undefined;
 }
 
-export interface HostDaemon extends Omit<Daemon, "adoptCopy"> {
+export interface HostDaemon extends Pick<Daemon, "start" | "adopt" | "signal" | "stop"> {
   stop(options?: DaemonStop, call?: StopCall): Promise<void>;
   /** Records a running process as the daemon, in place of one that has ended. */
   takeOver(identity: ProcessIdentity, supervisor: Supervisor): Promise<void>;

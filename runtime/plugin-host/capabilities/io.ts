@@ -1,7 +1,8 @@
 // Assembles the file, process and socket capabilities of one call.
 
 import type { Dns } from "../../../sdk/grants/names.ts";
-import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
+import type { FileReader, FileWriter, Http, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
+import type { Shell } from "../../../sdk/shell.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";

@@ -3,7 +3,8 @@
 import { constants } from "node:os";
 import { AgentError } from "../../../sdk/errors.ts";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
-import type { ProgramOptions, Shell, ShellOptions, Spawn, Subprocess } from "../../../sdk/mod.ts";
+import type { ProgramOptions, Spawn, Subprocess } from "../../../sdk/mod.ts";
+import type { Shell, ShellOptions } from "../../../sdk/shell.ts";
 import { assert } from "../../kernel/assert.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";

@@ -1,16 +1,8 @@
 // Starts a command over `ctx`: one program, a pipeline of programs, or a shell script.
 
-import type {
-  ByteReader,
-  ByteWriter,
-  ExitStatus,
-  Shell,
-  ShellOptions,
-  Spawn,
-  SpawnOptions,
-  Subprocess,
-} from "../../mod.ts";
+import type { ByteReader, ByteWriter, ExitStatus, Spawn, SpawnOptions, Subprocess } from "../../mod.ts";
 import { AgentError, isAgentError } from "../../mod.ts";
+import type { Shell, ShellOptions } from "../../shell.ts";
 import { type ArgumentList, type Fragment, parseCommand } from "./parse.ts";
 import { toScript } from "./script.ts";
 
