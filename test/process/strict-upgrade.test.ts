@@ -70,8 +70,9 @@ test("lax plugins survive an upgrade, and none is replaced silently", {
 
     const { out } = await cluster.systole(node, "upgrade", "check", "--json", "--config", node.configPath);
     const { findings }: UpgradeReport = JSON.parse(out);
-    const warned = findings.flatMap(({ text }) => /The plugin (\w+) .* will be strict/s.exec(text)?.[1] ?? []);
-    assert.deepEqual(warned, ["local"]);
+    const [blocker, ...others] = findings.filter(({ code }) => code === "becomes-strict");
+    assert.deepEqual([blocker?.severity, others], ["blocker", []]);
+    assert.match(blocker?.text ?? "", /plugin local /);
   });
 
   await run("resource stop stored fresh --yes --wait");

@@ -50,6 +50,7 @@ export const PROCEDURES = {
   "would-interrupt": blocker("The new release would stop, move, demote or fence something."),
   "would-start": warning("The new release would start, promote or reload something."),
   "config-of-other-node": blocker("The file that `--config` names belongs to another node."),
+  "becomes-strict": blocker("The upgrade would make a lax plugin strict, and nobody has confirmed that."),
   "default-changed": warning("The new release changes a default that a resource relies on."),
   "no-stickiness": warning("Services may move when the node returns."),
   unmanaged: {

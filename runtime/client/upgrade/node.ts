@@ -42,7 +42,7 @@ export async function restartProblems(connection: Connection, report: StatusRepo
 function becomesStrict({ name, file, manifest }: FoundPlugin): Problem[] {
   if (manifest?.strict !== "implied") return [];
   const text = `The plugin ${name} (${file}) will be strict from this node's next start: what it now ignores, such as an unsupported option or the removal of a missing file, will throw. A node whose stop throws is fenced. Check its code against "Lax plugins" in docs/reference/standard-apis.md. To confirm that, set "strict: true" in its definition.`;
-  return [problem("default-changed", text, name)];
+  return [problem("becomes-strict", text, name)];
 }
 
 async function missingAgents(connection: Connection, { cib, node }: StatusReport): Promise<Problem[]> {
