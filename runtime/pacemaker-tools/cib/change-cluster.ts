@@ -72,8 +72,7 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   const onProgress = ({ text }: { readonly text: string }): void => warn([text]);
   const { before, after } = await change.draft();
   // Agents may also veto a change of transient attributes, because such an attribute can put a node in standby.
-  if (last?.attributes.length)
-    await checkVetoes(session, before, withAttributeChanges(after, last.attributes), {});
+  if (last?.attributes.length) await checkVetoes(session, before, withAttributeChanges(after, last.attributes), {});
 
   const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress, onDanger: warn });
   for (const { node: target, name, value } of last?.attributes ?? []) await node.setAttribute(target, name, value, 0);

@@ -76,7 +76,14 @@ const HEALTH_CHECKS = [
     node: "n2",
     answer: {
       version: "0.0.9",
-      findings: [{ topic: "space" as const, text: "Only 3 MiB are free where /state is.", command: "df -h /state" }],
+      findings: [
+        {
+          code: "space-low",
+          topic: "space" as const,
+          text: "Only 3 MiB are free where /state is.",
+          command: "df -h /state",
+        },
+      ],
       clockAheadMs: -2_340,
     },
   },
