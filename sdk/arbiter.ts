@@ -36,7 +36,7 @@ export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permiss
   /** Schema of `quorum.arbiter.parameters` in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** Has no effect: every plugin is strict. `false` causes a warning. */
+  /** Every plugin is strict. `true` confirms that to `upgrade check`, and `false` causes a warning. */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process. A process that exceeds it is restarted. Default 128. */
   readonly memoryLimitMiB?: number;

@@ -70,7 +70,7 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   /** Combinations of parameters that the cluster refuses in a change. */
   readonly unsafe?: readonly UnsafeSetting[];
   readonly permissions?: P;
-  /** Has no effect: every plugin is strict. `false` causes a warning. */
+  /** Every plugin is strict. `true` confirms that to `upgrade check`, and `false` causes a warning. */
   readonly strict?: boolean;
   /**
    * Memory limit of the plugin's process, for all instances together. A process that exceeds it is restarted. Default

@@ -107,7 +107,7 @@ export interface TransportSpec<
   /** Schema of the transport's settings in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** Has no effect: every plugin is strict. `false` causes a warning. */
+  /** Every plugin is strict. `true` confirms that to `upgrade check`, and `false` causes a warning. */
   readonly strict?: boolean;
   readonly provides: TransportProvides<Views>;
   /**

@@ -44,7 +44,7 @@ const MODULES = [
 type Module = (typeof MODULES)[number];
 
 /** The members of `ctx` that only docs/reference/standard-apis.md presents. */
-export const OTHER_WAYS = ["run", "spawn", "fetch"];
+export const OTHER_WAYS = ["run", "spawn", "fetch", "http"];
 
 export const EXAMPLES_DIRECTORY = join(ROOT, "test/docs/sdk-examples");
 

@@ -33,8 +33,9 @@ test("each define function and each capability has an example that uses it", () 
   const functions = Object.keys(sdk).filter((name) => name.startsWith("define"));
   // The type of a fake context requires every capability, except the one of transports.
   const members = [...Object.keys(createFakeWorld().context({})), "corosync"];
-  // The first three are plain values. `dns` is not in the type of `ctx`: it only serves node:dns.
-  const capabilities = members.filter((name) => !["params", "node", "resource", "dns", ...OTHER_WAYS].includes(name));
+  // The first three are plain values. `dns` and `shell` are not in the type of `ctx`: they serve node:dns and `$`.
+  const others = ["params", "node", "resource", "dns", "shell", ...OTHER_WAYS];
+  const capabilities = members.filter((name) => !others.includes(name));
   const subjects = [...functions, ...capabilities.map((name) => `ctx.${name}`)];
   assert.deepEqual([...EXAMPLES.keys()], subjects.sort(), `there must be one file for each in ${EXAMPLES_DIRECTORY}`);
 

@@ -141,7 +141,7 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
   assert.match((await run(1, elsewhere, "update", "./demanding.ts", "--yes")).err, /light as started on \w+: .*lock/);
 
   const wider = await run(1, home, "update", "./third.ts");
-  assert.match(wider.err, /the plugin's permissions need your approval/);
+  assert.match(wider.err, /the plugin needs your approval/);
   assert.match(wider.err, /\+ {2}run {4}lampctl \* {6}run programs .*WIDER: it could not do this before/);
 
   const watched = await run(0, home, "update", "./third.ts", "--canary", "--for", "2500ms", "--yes");

@@ -27,7 +27,8 @@ export const AREAS = {
     ],
   },
   restarts: {
-    paths: /restart|blackout|cluster-stop|shutdown|backup|restore|store|recovery|power-cuts|late-start|coordinator/,
+    paths:
+      /native-module|restart|blackout|cluster-stop|shutdown|backup|restore|store|recovery|power-cuts|late-start|coordinator/,
     gate: ["process/restart", "process/blackout", "process/cluster-stop", "process/backup", "process/recovery"],
   },
   upgrade: { paths: /upgrade|older|release|compatib|dormant/, gate: ["process/upgrade"] },

@@ -2,7 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { FEATURES } from "../../kernel/release.ts";
-import { strictnessWarning } from "../../model/plugins/strictness.ts";
+import { strictnessWarnings } from "../../model/plugins/strictness.ts";
 import { isLockable, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -40,7 +40,7 @@ async function withStrictnessWarning(connection: Connection, offer: Offer): Prom
   const replaceable = plugins.filter(({ origin }) => origin === "agreed" || origin === "configured");
   if (!replaceable.some((other) => other.kind === kind && other.name === name && other.file !== offer.sha512))
     return offer;
-  return { ...offer, plugin: { ...offer.plugin, warnings: [...warnings, strictnessWarning(name, false)] } };
+  return { ...offer, plugin: { ...offer.plugin, warnings: [...warnings, ...strictnessWarnings(name, false)] } };
 }
 
 /** Refuses the name of a built-in plugin, or of one with full trust on the connected node. */

@@ -37,6 +37,6 @@ export class ReviewError extends SystoleError {
 
 export async function requireApproval(approve: Approver | undefined, review: Review): Promise<void> {
   if (approve === undefined)
-    throw new ReviewError("plugin-approval", "Nothing was changed: the plugin's permissions need approval.", review);
+    throw new ReviewError("plugin-approval", "Nothing was changed: the plugin needs approval.", review);
   if (!(await approve(review))) throw refused("plugin-approval", "Nothing was changed: it was not approved.");
 }

@@ -1,4 +1,4 @@
-// The warning for a strict plugin that replaces a lax one (docs/reference/standard-apis.md). A lax plugin is a bundle
+// The warnings for a strict plugin that replaces a lax one (docs/reference/standard-apis.md). A lax plugin is a bundle
 // of release 0.4.0 or earlier whose definition lacks `strict: true`.
 
 const DIFFERENCES = [
@@ -19,13 +19,12 @@ const DIFFERENCES = [
 ];
 
 /** `isCertain` is false if one of the versions could not be inspected. */
-export function strictnessWarning(name: string, isCertain: boolean): string {
+export function strictnessWarnings(name: string, isCertain: boolean): string[] {
   const lead = isCertain
-    ? `This version of ${name} is strict, and the one that it replaces is not. These things change:`
-    : `If this version of ${name} is strict, and the one that it replaces is not, these things change:`;
+    ? `This version of ${name} is strict, and the one that it replaces is not. Check its code`
+    : `If this version of ${name} is strict, and the one that it replaces is not, check its code`;
   return [
-    lead,
-    ...DIFFERENCES.map((difference) => `  - ${difference}`),
-    "Check the plugin's code for them. The trial runs no start, stop or fencing, and a node whose stop throws is fenced.",
-  ].join("\n");
+    `${lead} for the differences below. The trial runs no start, stop or fencing, and a node whose stop throws is fenced.`,
+    ...DIFFERENCES.map((difference) => `When strict: ${difference}`),
+  ];
 }

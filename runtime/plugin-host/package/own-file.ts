@@ -57,7 +57,7 @@ export function readOwnFile(
 
   const contents = readFileSync(real);
   if (!isUtf8(contents)) {
-    return refuse(`${inside} is not UTF-8 text. Save it as UTF-8 (iconv -f latin1 -t UTF-8).`, false);
+    return refuse(`${inside} is not UTF-8 text. Save it as UTF-8, or convert it (iconv -f ENCODING -t UTF-8).`, false);
   }
   return { contents, loader, resolveDir: dirname(real) };
 }

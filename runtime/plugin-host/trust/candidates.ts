@@ -4,7 +4,7 @@
 // A version is tested by running it beside the present one (update-tests.ts). The verdict is called a proof.
 
 import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
-import { strictnessWarning } from "../../model/plugins/strictness.ts";
+import { strictnessWarnings } from "../../model/plugins/strictness.ts";
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
@@ -92,7 +92,7 @@ export class Candidates {
 
     const replaced = await this.#inUse(manifest);
     if (replaced === undefined || (replaced !== "unreadable" && replaced.strict !== undefined)) return plugin;
-    return { ...plugin, warnings: [...warnings, strictnessWarning(name, replaced !== "unreadable")] };
+    return { ...plugin, warnings: [...warnings, ...strictnessWarnings(name, replaced !== "unreadable")] };
   }
 
   /** The manifest of the plugin that has this kind and name now: the cluster's, or else that of the node's file. */

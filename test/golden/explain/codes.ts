@@ -105,7 +105,6 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   stickiness: "it is there already (resource-stickiness)",
   "stop-all": "stop-all-resources is true",
   "stop-impossible": "a required stop is blocked",
-  stopped: "it is to be stopped",
   "target-role": "target-role keeps it stopped or unpromoted",
   ticket: "a ticket is missing or in standby",
   "tie-capacity": "the scores are equal, and the node has more capacity left",

@@ -55,7 +55,7 @@ test("a change is warned only of what it adds", () => {
 
 test("what other releases send has a code too", () => {
   const codes = [
-    machineProblem("n1", fullDisk),
+    machineProblem("n1", { ...fullDisk, code: "space-low" }),
     machineProblem("n1", { ...fullDisk, topic: "limits" }),
     machineProblem("n1", { ...fullDisk, code: "of-the-future" }),
     faultProblem({ code: "of-the-future", text: "A" }),

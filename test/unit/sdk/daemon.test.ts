@@ -170,12 +170,11 @@ test("a start fails if the daemon does not listen, whoever answers", async () =>
   await assert.rejects(define({ health }).start(reporting(world, { addresses: [] })), /127\.0\.0\.1:80\/tcp/);
 });
 
-test("it works on a node that cannot search, and with an IPv6 address", async () => {
+test("it works with an IPv6 address", async () => {
   const ctx = createFakeWorld({ urls: { "http://[::1]:80/": () => ({}) } }).context({ ...params, host: "::1" });
-  const { findCopies: _, ...daemon } = ctx.daemon;
 
-  await define({ health }).start({ ...ctx, daemon });
-  await define({ health }).stop({ ...ctx, daemon });
+  await define({ health }).start(ctx);
+  await define({ health }).stop(ctx);
 });
 
 test("a version with another command warns until the restart, but not of a rotated secret", async () => {

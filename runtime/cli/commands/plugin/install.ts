@@ -113,7 +113,7 @@ export function withReview(io: CliIo, flags: PluginFlags, error: unknown): unkno
   if (!(error instanceof ReviewError)) return error;
 
   const noTerminal =
-    "Nothing was changed: the plugin's permissions need your approval, and there is no terminal to ask. Check them, then add --yes.";
+    "Nothing was changed: the plugin needs your approval, and there is no terminal to ask. Check its permissions and any warnings, then add --yes.";
   return new SystoleError(error.code, error.code === "plugin-approval" ? noTerminal : error.message, {
     category: "failed",
     details: flags.json ? [] : linesOf(io, flags, error.review),

@@ -40,6 +40,9 @@ async function readValue(io: CliIo, file: string): Promise<string> {
   }
 
   if (!isUtf8(bytes))
-    throw new SystoleError("not-utf8", `${source} is not text in UTF-8. Encode it with base64. Nothing was changed.`);
+    throw new SystoleError(
+      "not-utf8",
+      `${source} is not text in UTF-8. Convert text in another encoding with iconv, and encode binary data with base64. Nothing was changed.`,
+    );
   return new TextDecoder().decode(bytes).replace(/\r?\n$/, "");
 }

@@ -8,6 +8,8 @@ import { PluginError } from "../../plugin-error.ts";
 export function networkFailure(peer: string, error: unknown, what = "cannot be reached"): AgentError | PluginError {
   if (error instanceof AgentError || error instanceof PluginError) return error;
   const code = systemCode(error);
-  const text = `${peer} ${what} (${code || errorText(error)}).`;
+  // These are the codes of Node's HTTP parser.
+  const problem = code.startsWith("HPE_") ? "has sent no valid HTTP response" : what;
+  const text = `${peer} ${problem} (${code || errorText(error)}).`;
   return new AgentError("generic", text, { cause: error, systemCode: code || undefined });
 }
