@@ -371,7 +371,7 @@ const StatusBaseSchema = Type.Object({
   }),
   reportedProblems: Type.Optional(
     Type.Array(ProblemSchema, {
-      description: "The `problems` that no other member has as data. Since feature level 7.",
+      description: "The `problems` that no other member has as data.",
     }),
   ),
 });

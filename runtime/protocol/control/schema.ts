@@ -155,10 +155,7 @@ export const API = {
   },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema, access: { role: "readOnly", acl: "custom" } },
-  /**
-   * Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. Since feature level
-   * 6.
-   */
+  /** Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. */
   membership: {
     params: empty,
     result: closed({
