@@ -1,7 +1,9 @@
 // Violation: an agent has finished a state-changing action and the node stays in one view for long, but the status
-// still shows the earlier state or the action as pending.
+// still shows the earlier state or the action as pending. An unclean node is exempt: its results are not recorded,
+// because the status takes all its resources for active until its fence.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { UNCLEAN } from "../../../runtime/services/controller/status/node-states.ts";
 import { baseName } from "../../../runtime/sim/environment.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { digestOf } from "./hash.ts";
@@ -66,6 +68,7 @@ export class ActionUnheard implements Checker {
         continue;
       }
       if (endedMs === undefined || life.runningSinceMs === undefined || life.standing?.established !== true) continue;
+      if (isUnclean(life.cib, node)) continue;
       const others = facts.nodes.filter((other) => other.life?.view?.members.some(({ id }) => id === node.id) === true);
       if (others.some((other) => other.life?.runningSinceMs === undefined)) continue;
       const undisturbed = [...others.map((other) => this.#viewSince.get(other) ?? 0), endedMs, life.runningSinceMs];
@@ -77,9 +80,17 @@ export class ActionUnheard implements Checker {
   }
 }
 
+function stateOf(cib: Element | undefined, node: NodeFacts): Element | undefined {
+  return cib === undefined ? undefined : childNamed(childNamed(cib, "status"), "node_state", `${node.id}`);
+}
+
+function isUnclean(cib: Element | undefined, node: NodeFacts): boolean {
+  return Object.entries(UNCLEAN).every(([name, value]) => stateOf(cib, node)?.attributes[name] === value);
+}
+
 /** The history of a resource on a node; for a clone, of all its instances. */
 function historyOf(cib: Element | undefined, node: NodeFacts, resource: string): { digest: number; pending: boolean } {
-  const state = cib === undefined ? undefined : childNamed(childNamed(cib, "status"), "node_state", `${node.id}`);
+  const state = stateOf(cib, node);
   const resources = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
   let digest = 0;
   let pending = false;
