@@ -352,8 +352,8 @@ export const API = {
     access: { role: "change", acl: "writes-all", reveals: "the tokens of the web console" },
   },
   /**
-   * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature
-   * level 6), an administrator still gets the output of services that failures quote.
+   * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput`, an
+   * administrator still gets the output of services that failures quote.
    */
   "look-only": {
     params: closed({ keepOutput: Type.Optional(Type.Boolean()) }),
