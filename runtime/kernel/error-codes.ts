@@ -194,6 +194,7 @@ export const ERROR_CODES = {
   "not-a-cib": ["data", "The document is not a CIB."],
   "too-large": ["data", "The document exceeds a size limit.", "failed"],
   "packed-unreadable": ["data", "The compressed file is corrupt."],
+  "unknown-encoding": ["data", "Does not occur: a file in another encoding gives `not-utf8`."],
   "not-utf8": ["data", "The file is not valid UTF-8."],
   "xml-malformed": ["data", "The XML is not well-formed."],
   "xml-doctype": ["data", "The XML has a DOCTYPE, which is not accepted."],

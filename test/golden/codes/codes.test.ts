@@ -17,7 +17,7 @@ const LISTED = [
   ...WARNING_CODES.map((code) => `warning ${code}`),
 ];
 
-/** Released codes of conditions that cannot arise any more. */
+/** Released codes of conditions that cannot arise any more. That of an error stays listed, for programs that name it. */
 const RETIRED = [
   "error unknown-encoding",
   "event promoted-down",
@@ -63,7 +63,7 @@ test("every code of an earlier release is still listed", () => {
 test("every listed code is used", () => {
   const isUsed = (code: string): boolean => literals.has(code) || prefixes.some((prefix) => code.startsWith(prefix));
   assert.deepEqual(
-    LISTED.filter((line) => !isUsed(line.replace(/^\w+ /, ""))),
+    LISTED.filter((line) => !isUsed(line.replace(/^\w+ /, "")) && !RETIRED.includes(line)),
     [],
   );
 });
