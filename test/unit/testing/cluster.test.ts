@@ -51,7 +51,7 @@ test("a service that dies is restarted, and a failed promotion is retried", asyn
 });
 
 test("a partitioned node and a frozen node are powered off before their services start elsewhere", async () => {
-  for (const fault of ["cut", "freeze"] as const) {
+  for (const fault of ["isolate", "freeze"] as const) {
     const cluster = await testCluster({ resources });
     cluster[fault]("n1");
     await cluster.settle();
