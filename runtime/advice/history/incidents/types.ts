@@ -13,6 +13,8 @@ export interface HistoryEvent {
   readonly node?: string;
   readonly resource?: string;
   readonly durationMs?: number;
+  /** The nodes in whose history it is. */
+  readonly recordedBy?: readonly string[];
 }
 
 export interface Fault {
