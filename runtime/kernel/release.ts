@@ -42,6 +42,8 @@ export const FEATURES = {
   acceptingParameters: 9,
   /** `degradedBy` in the report of a monitor. */
   degradationCauses: 9,
+  /** `doubt` in the outcome of an agent's call, and its mark in a result and in the operation history. */
+  doubts: 9,
   /** `distrustedDevices` in a status report and in an observation. */
   distrustedDevices: 9,
   /** `failingSinks` in a status report. */

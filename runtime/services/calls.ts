@@ -76,6 +76,9 @@ export const UNRECORDED_MONITOR = "systole_unrecorded";
 /** Without this mark, a daemon below `FEATURES.unaskedUnknown` withholds a monitor's answer "state unknown". */
 export const TAKES_UNKNOWN = "systole_takes_unknown";
 
+/** Without this mark, a daemon omits the `doubt` of an outcome, which an owner below `FEATURES.doubts` would drop. */
+export const TAKES_DOUBT = "systole_takes_doubt";
+
 /** A probe found the service running with other parameters or another agent than configured. */
 export type Outdated = NonNullable<AgentOutcome["outdated"]>;
 

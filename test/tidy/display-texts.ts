@@ -31,14 +31,14 @@ const FOREIGN = [
 
 /** All other searches, counted by file. Do not add one: pass the fact as data. */
 const EXCEPTIONS = {
-  // Marks that are stored, or that pass through nodes of every release: in the author of a change, in an exit reason,
-  // around quoted output, and in an output file.
+  // Marks that are stored: in the author of a change, around quoted output, and in an output file.
   "kernel/cib/authors.ts": 1,
-  "model/history/stop-rules.ts": 2,
   "model/secrets.ts": 1,
   "plugin-host/capabilities/daemon-output.ts": 1,
   // The causes of a degradation, in the words of an agent or of an older node.
   "model/records/resource-report.ts": 2,
+  // The exit reasons of an older node.
+  "model/history/doubts.ts": 1,
   // What the system or a plugin has put into a message: an error code, a position in the source.
   "cli/commands/dev/handlers.ts": 1,
   "plugin-host/calls/obstacles.ts": 1,

@@ -2,7 +2,6 @@
 
 import { groupBy } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { isUncallable } from "../../model/history/stop-rules.ts";
 import { cannotTell, isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
 import { needsFence } from "../../model/status/nodes.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
@@ -72,7 +71,7 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
     ...roleChanges(status),
     ...degradations(status.resources).map((facts) => {
       const id = baseId(facts.resource);
-      if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
+      if (facts.isUncallable) return problem("agent-uncallable", id, facts);
       if (facts.isAssumed) return problem("monitor-unknown", id, facts);
       return problem(facts.isOutage && !planned.has(id) ? "resource-unavailable" : "resource-degraded", id, facts);
     }),

@@ -93,7 +93,7 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
 /** Whether the node has quorum when it starts while all others are down. */
 export function startsAlone({ report, moment }: QuorumInput, { id }: NamedNode): boolean {
   if (isUnfenced(report.cib)) return true;
-  const waits = report.quorum?.waitForAll === true && report.nodes.length > 1;
+  const waits = report.quorum.waitForAll && report.nodes.length > 1;
   const coldView = { ...report.standing.view, members: [] };
   return !waits && holdsQuorumAlone(effectiveQuorum(quorumConfigOf(report, moment), coldView), [id]);
 }

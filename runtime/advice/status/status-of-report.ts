@@ -177,7 +177,7 @@ function pluginProblems({ node, plugins, alertProblems = [], failingSinks }: Sta
  * offline: other problems cover those cases.
  */
 function isPairStuck({ cib, nodes, standing, quorum, arbiter }: StatusReport, moment: Moment): boolean {
-  if (nodes.length !== 2 || standing?.view.members.length !== 2 || quorum?.twoNode !== false) return false;
+  if (nodes.length !== 2 || standing?.view.members.length !== 2 || quorum.twoNode) return false;
 
   const hasThirdVote = arbiter !== undefined || standing.view.backendVotes?.device !== undefined;
   return quorum.neededVotes > 1 && !hasThirdVote && propertiesOf(cib, moment).fencingEnabled;

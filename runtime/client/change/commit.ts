@@ -7,11 +7,11 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isByAgent } from "../../kernel/cib/authors.ts";
-import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { CONFIRMATION } from "../../model/cib/confirmation.ts";
-import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
+import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { recordedWho } from "../caller.ts";
@@ -82,14 +82,13 @@ export async function confirmUnchanged(
   draft: Draft,
   options: CommitOptions,
 ): Promise<ApiResult<"cib-change">> {
-  const { confirmation: edits = CONFIRMATION, version, summary } = draft;
+  const { confirmation: edits = CONFIRMATION, version } = draft;
   // An agent's write that changes nothing succeeds at once. Agents also write during a stop without quorum, where a
   // refusal would fail the stop and fence the node.
   if (edits.length === 0 || isByAgent({ who: recordedWho(session.who) })) return { outcome: "done", version };
 
-  // The summary says "No change", because an earlier release reports each request as a change. `force` skips the check
-  // of agents and parameters, which are unchanged.
-  return await commit(session, { ...draft, edits, summary: `No change. ${summary}` }, { ...options, force: true });
+  // `force` skips the check of agents and parameters, which are unchanged.
+  return await commit(session, { ...draft, edits }, { ...options, force: true });
 }
 
 /**
@@ -101,23 +100,13 @@ async function rebasedEdits(
   { edits, before, after, version }: Draft,
   head: Element,
 ): Promise<readonly CibEdit[] | undefined> {
-  if (differsOnlyInRecords(before, head)) return edits.map((edit) => withRecordsOf(head, edit));
+  if (differsOnlyInRecords(before, head)) return edits;
 
   const rebased = rebase({ base: before, wanted: after, head }, edits);
   if ("conflict" in rebased || (await readUndisturbedBase(session, version, head)) === undefined) return undefined;
   return edits.map((edit) =>
     edit.edit === "replace-configuration" ? { ...edit, element: rebased.configuration } : edit,
   );
-}
-
-/**
- * Copies the cluster's current records from `cib` into an edit that replaces the whole configuration. A coordinator of
- * an older release would accept the outdated records.
- */
-function withRecordsOf(cib: Element, edit: CibEdit): CibEdit {
-  if (edit.edit !== "replace-configuration") return edit;
-  const kept = keepSafetyState(withChildren(cib, [edit.element]), cib, ({ kind }) => kind === PLUGIN_LOCK).cib;
-  return { ...edit, element: childNamed(kept, "configuration") ?? edit.element };
 }
 
 /** The first CIB with a later configuration; undefined if this node does not get there in time. */

@@ -11,8 +11,8 @@ import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces, nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { fenceObstacleIn, hasRestartFault, isHeldByMaintenance } from "../../model/fencing/waits.ts";
+import { doubtOf } from "../../model/history/doubts.ts";
 import { isAssumed, isLastFailure } from "../../model/history/entries.ts";
-import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -112,14 +112,14 @@ async function endedInGuests({ before, after }: CibPair): Promise<Problem[]> {
 /** The stops that will fail, because their agent cannot be called or cannot confirm them. */
 async function futileStops({ before, after }: CibPair): Promise<Problem[]> {
   const isPossible = [...historyPlaces(after)].some(({ history }) =>
-    history.children.some((element) => isUncallable(element.attributes["exit-reason"]) || isAssumed({ element })),
+    history.children.some((element) => doubtOf(element) === "uncallable" || isAssumed({ element })),
   );
   if (!isPossible) return [];
 
   const { planChange } = await import("./plan.ts");
   const stops = planChange(before, after).actions.filter(({ kind, blocked }) => !blocked && kind !== "start");
   const unstoppable = degradations(clusterStatus(before).resources).filter(
-    ({ reason, isAssumed }) => isAssumed || isUncallable(reason),
+    ({ isAssumed, isUncallable }) => isAssumed || isUncallable,
   );
   return unstoppable
     .filter(({ resource, node }) =>

@@ -182,10 +182,9 @@ async function awaitAnnouncement(session: Session): Promise<StatusReport | undef
 }
 
 /**
- * Waits until the CIB shows the announcement, because the node would otherwise stop its services: an earlier release
- * answers before the commit. With `checksQuorum`, checks the quorum again and returns the new warnings: announcements
- * are written in one order, so of two nodes that stop at once, at least one sees the other's. If either step fails, the
- * announcement is withdrawn.
+ * Waits until the CIB shows the announcement, because the node would otherwise stop its services. With `checksQuorum`,
+ * checks the quorum again and returns the new warnings: announcements are written in one order, so of two nodes that
+ * stop at once, at least one sees the other's. If either step fails, the announcement is withdrawn.
  */
 async function confirmAnnouncement(session: Session, checksQuorum: boolean): Promise<readonly string[] | undefined> {
   const report = await awaitAnnouncement(session);

@@ -26,7 +26,7 @@ import { queryReport } from "../session.ts";
 
 /** Says what is missing from the lines, and why. */
 export interface LogNotice {
-  readonly code: "no-output" | "output-skipped" | "file-unreadable" | "not-member" | "node-too-old" | "no-answer";
+  readonly code: "no-output" | "output-skipped" | "file-unreadable" | "not-member" | "no-answer";
   readonly node?: string;
   readonly resource?: string;
   readonly text: string;
@@ -115,10 +115,6 @@ export function nodeNotice(node: string, state: Exclude<ApiResult<"resource-outp
       return { code: "not-member", node, text: `${node} is not online, ${missing}.` };
     case "silent":
       return { code: "no-answer", node, text: `${node} did not respond in time, ${missing}.` };
-    case "older": {
-      const text = `${node} runs an older release of Systole, ${missing}. It is in plugins/output/ in that node's state directory.`;
-      return { code: "node-too-old", node, text };
-    }
   }
 }
 

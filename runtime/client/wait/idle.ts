@@ -13,7 +13,7 @@ import { snapshotOf } from "./snapshot.ts";
 import { isWork, STABLE_MS } from "./verdict.ts";
 
 const THROTTLE_MS = 100;
-/** How long a cluster that was never seen busy must stay idle: the time that a change needs to reach an older node. */
+/** How long a cluster that was never seen busy must stay idle: the time that a change needs to reach the nodes. */
 const CONFIRMATION_MS = 250;
 
 const ALL = (_resource: string): boolean => true;

@@ -5,8 +5,9 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { doubtOf } from "../history/doubts.ts";
 import { type Entry, entriesOf, historiesOf, isProbe, STATUS } from "../history/entries.ts";
-import { isUncallable, isUnreadable, PROGRESS } from "../history/stop-rules.ts";
+import { PROGRESS } from "../history/stop-rules.ts";
 import { verdictOf } from "../history/verdict.ts";
 
 /**
@@ -118,12 +119,12 @@ export function restartFaultOf(
 export function isInDoubt(entry: Entry, state: Element | undefined, earlier: Incarnation): boolean {
   if (!isProbe(entry) || entry.status === STATUS.pending) return false;
 
-  const { [PROGRESS]: progress, "exit-reason": reason } = entry.element.attributes;
-  if (isUncallable(reason)) return true;
+  const doubt = doubtOf(entry.element);
+  if (doubt === "uncallable") return true;
   // Otherwise only the failed probe of a service that the node had started matters.
-  if (progress !== "start" || verdictOf(entry, true) !== "failed") return false;
+  if (entry.element.attributes[PROGRESS] !== "start" || verdictOf(entry, true) !== "failed") return false;
   return (
-    entry.status !== STATUS.done || isUnreadable(reason) || unfinishedOperationsFault(state, earlier) !== undefined
+    entry.status !== STATUS.done || doubt === "unreadable" || unfinishedOperationsFault(state, earlier) !== undefined
   );
 }
 

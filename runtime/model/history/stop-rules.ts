@@ -30,27 +30,6 @@ export const RETRY = "systole-retry";
  */
 export const REPROBE = "systole-reprobe";
 
-/** Begins the reason of a result for which the agent did not run, although its service may. */
-export const UNCALLABLE = "Its agent cannot be called:";
-
-/**
- * Whether an exit reason says that the agent was not called. The mark is part of the reason, because members and remote
- * nodes of every release pass the reason on.
- */
-export function isUncallable(reason: string | undefined): boolean {
-  return reason?.startsWith(UNCALLABLE) === true;
-}
-
-/**
- * Begins the reason of a probe whose agent has run, but could not tell the state of a service that the node has a start
- * record for.
- */
-export const UNREADABLE = "It may still run here, and its agent cannot tell.";
-
-export function isUnreadable(reason: string | undefined): boolean {
-  return reason?.startsWith(UNREADABLE) === true;
-}
-
 /** A failed operation that has not been recovered from. */
 export interface OpenFailure {
   readonly entry: Element;

@@ -3,6 +3,7 @@
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
+import { DOUBT_TEXTS } from "../history/doubts.ts";
 import { oneLine } from "../one-line.ts";
 import { tryParseJson } from "../values/text.ts";
 
@@ -14,8 +15,9 @@ export const VETOES_ATTRIBUTE = "systole-vetoes";
  * - `unstartable`: the instance would not survive a restart.
  * - `wrong-secret`: that is because a secret has changed, and its new value does not work.
  * - `failed-reload`: its last reload has failed.
+ * - `uncallable`: its agent cannot be called, so it is not monitored.
  */
-export const DEGRADATION_CAUSES = ["unstartable", "wrong-secret", "failed-reload"] as const;
+export const DEGRADATION_CAUSES = ["unstartable", "wrong-secret", "failed-reload", "uncallable"] as const;
 export type DegradationCause = (typeof DEGRADATION_CAUSES)[number];
 
 export interface Report {
@@ -39,6 +41,7 @@ export const CAUSE_TEXTS: Readonly<Record<DegradationCause, string>> = {
   unstartable: UNSTARTABLE,
   "wrong-secret": "its agent finds it only with the former value of",
   "failed-reload": "Reload failed, and the service keeps running",
+  uncallable: DOUBT_TEXTS.uncallable,
 };
 
 export function isDegradedBy(report: Pick<Report, "degraded" | "degradedBy">, cause: DegradationCause): boolean {

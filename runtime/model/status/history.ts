@@ -5,6 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import { OCF, ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
 import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../fencing/waits.ts";
+import { doubtOf } from "../history/doubts.ts";
 import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
 import { sparedProgress } from "../history/stop-rules.ts";
@@ -97,6 +98,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     ...given({ pending: pending && PENDING[pending.operation] }),
     failed: state.failed !== undefined,
     ...given({ degraded: degraded && (degraded.element.attributes["exit-reason"] ?? "") }),
+    ...(degraded && doubtOf(degraded.element) === "uncallable" && { degradedBy: ["uncallable"] }),
     ...(unknown && { unknown: true }),
     ...(state.unknown && seenRole !== "Stopped" && { assumed: true }),
     blocked: isBlocked,

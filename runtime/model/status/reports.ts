@@ -1,7 +1,8 @@
 // Adds monitor reports (records/resource-report.ts) to the status, and formats them.
 
+import { given } from "../../kernel/objects.ts";
 import { unknownStateText } from "../history/unknown-state.ts";
-import { readReport, reportAttribute } from "../records/resource-report.ts";
+import { isDegradedBy, readReport, reportAttribute } from "../records/resource-report.ts";
 import type { ResourceOnNode } from "./history.ts";
 import { cannotTell, isObserved } from "./kinds.ts";
 import type { NodeFacts } from "./nodes.ts";
@@ -40,16 +41,19 @@ export interface Degradation {
   readonly isOutage: boolean;
   /** Its monitor cannot tell. */
   readonly isAssumed?: boolean | undefined;
+  /** Its agent cannot be called. */
+  readonly isUncallable?: boolean | undefined;
 }
 
 /** All degraded instances, by report or by OCF exit code. */
 export function degradations(resources: readonly ResourceStatus[]): Degradation[] {
   return resources.flatMap(({ id, activities, members }) => [
-    ...activities.filter(isDegraded).map(({ instance = id, node, role, degraded = "", assumed }) => ({
+    ...activities.filter(isDegraded).map(({ instance = id, node, role, degraded = "", degradedBy, assumed }) => ({
       resource: instance,
       node,
       reason: degraded,
       ...(assumed && { isAssumed: true }),
+      ...(isDegradedBy({ degraded, ...given({ degradedBy }) }, "uncallable") && { isUncallable: true }),
       isOutage:
         role !== "Unpromoted" &&
         activities.every((other) => other.role !== role || other.unavailable !== undefined || !isReporting(other)),

@@ -32,7 +32,7 @@ export function readTransient(cib: Element, local: LocalNode, node: AnyNode, nam
 
 /**
  * Sets or deletes a transient attribute. For an operator's write without dampening, it waits until the CIB shows the
- * value, because a node of an earlier release responds before the commit.
+ * value, because the answer of the attribute's node can arrive here before the commit.
  */
 export async function writeTransient(context: ToolContext, write: TransientWrite): Promise<void> {
   const { name, dampeningMs } = write;

@@ -43,7 +43,6 @@ function section(title: string, rows: readonly (readonly [string, string | numbe
 export function formatQuorum(report: StatusReport, format: QuorumFormat): string {
   const { view, quorate, votes, expectedVotes } = standingOf(report);
   const { quorum } = report;
-  if (quorum === undefined) throw new ToolError("error", "The node is of an earlier release. Restart it.");
 
   const arbiter = arbiterOf(report);
   const expected = expectedVotes + (arbiter === undefined ? 0 : 1);

@@ -87,7 +87,7 @@ const memberLevelsSchema = closed({
   nodes: Type.Array(
     closed({
       node: Type.String(),
-      state: Type.Enum(["answered", "absent", "silent", "too-old"]),
+      state: Type.Enum(["answered", "absent", "silent"]),
       levels: Type.Optional(logLevelsSchema),
     }),
   ),
@@ -129,7 +129,7 @@ const linksSchema = closed({
       /** One for each link. */
       addresses: Type.Array(Type.String()),
       /** `absent`: not in this node's view. `older`: its release cannot tell. `silent`: it did not respond. */
-      state: Type.Enum(["answered", "silent", "older", "absent"]),
+      state: Type.Enum(["answered", "silent", "absent"]),
       heard: Type.Optional(heardSchema),
     }),
   ),
@@ -283,7 +283,7 @@ export const API = {
    */
   "resource-output": {
     params: closed({ ...outputQuerySchema.properties, node: id }),
-    result: closed({ state: Type.Enum(["answered", "silent", "older", "absent"]), outputs: outputsSchema }),
+    result: closed({ state: Type.Enum(["answered", "silent", "absent"]), outputs: outputsSchema }),
     // The output may contain secrets and personal data.
     access: { role: "change", acl: "custom", reveals: "the output of a service" },
   },

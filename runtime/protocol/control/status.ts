@@ -78,9 +78,12 @@ export const statusSchema = closed({
   /** The membership and the quorum state. Absent until the first view. */
   standing: Type.Optional(quorumStateSchema),
   /** The quorum rules that hold for the view. */
-  quorum: Type.Optional(
-    closed({ neededVotes: count, twoNode: Type.Boolean(), waitForAll: Type.Boolean(), autoTieBreaker: Type.Boolean() }),
-  ),
+  quorum: closed({
+    neededVotes: count,
+    twoNode: Type.Boolean(),
+    waitForAll: Type.Boolean(),
+    autoTieBreaker: Type.Boolean(),
+  }),
   /** Absent if the backend detects failures itself. */
   detectionTimeoutMs: Type.Optional(milliseconds),
   cib: elementSchema,
@@ -126,6 +129,7 @@ export const statusSchema = closed({
   distrustedDevices: ownObservationSchema.properties.distrustedDevices,
   /** The reporting parts of this node that a bug has disabled, until they restart. */
   disabledObservers: Type.Optional(Type.Array(closed({ name: Type.String(), error: Type.String() }))),
+  /** Absent if ACLs limit `cib`. */
   readiness: Type.Optional(ReadinessSchema),
   plannedWork: ClusterStatusSchema.properties.plannedWork,
   /** Absent without an arbiter. */

@@ -9,9 +9,8 @@ import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import { isUncallable } from "../../model/history/stop-rules.ts";
 import { REFUSED_PREFIX, readRefusedWrites, refusalText } from "../../model/records/refused-writes.ts";
-import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
+import { isDegradedBy, REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
@@ -82,7 +81,7 @@ export class Degradations {
 
       // Planned work never explains a refused write, an agent that cannot be called, or a monitor that cannot tell the
       // state (`assumed`).
-      if (report.degraded !== reasons.get(baseId(resource)) || isUncallable(report.degraded ?? "")) return false;
+      if (report.degraded !== reasons.get(baseId(resource)) || isDegradedBy(report, "uncallable")) return false;
       if (report.assumed) return false;
       return work.expectsDegradation({ resource, promoted, node: state.attributes["uname"] ?? "" }, epochMs);
     };

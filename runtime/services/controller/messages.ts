@@ -2,10 +2,9 @@
 
 import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
-import { isUncallable } from "../../model/history/stop-rules.ts";
 import { unknownStateText } from "../../model/history/unknown-state.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
-import { isFoundActive, isFoundUnknown, UNKNOWN_NOTE } from "../executor/history.ts";
+import { isFoundActive, isFoundUnknown, isUncalled, UNKNOWN_NOTE } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
@@ -37,7 +36,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const subject = operation.resource.id;
   const tookMs = Math.round(result.execTimeMs);
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
-  if (operation.action === "monitor" && isUncallable(result.reason))
+  if (operation.action === "monitor" && isUncalled(result))
     return `${subject} is not monitored on ${node}. ${result.reason}`;
   if (!failed) {
     const done = VERBS[operation.action]?.done;

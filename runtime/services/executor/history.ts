@@ -5,6 +5,7 @@ import { type Element, element, withAttributes } from "../../kernel/cib/element.
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
+import { DOUBT, type Doubt, readDoubt } from "../../model/history/doubts.ts";
 import {
   ASSUMED,
   isLastFailure,
@@ -85,6 +86,16 @@ const RESTART_NOTE = "restart_parameters";
 const SECRET_NOTE = "secret_parameters";
 export const PROGRESS_NOTE = "systole_progress";
 export const UNKNOWN_NOTE = "systole_assumed";
+const DOUBT_NOTE = "systole_doubt";
+
+export function withDoubt(operation: Operation, doubt: Doubt | undefined): Operation {
+  return doubt === undefined ? operation : { ...operation, meta: { ...operation.meta, [DOUBT_NOTE]: doubt } };
+}
+
+/** Whether the operation has not reached its agent. */
+export function isUncalled({ operation, reason }: OperationResult): boolean {
+  return readDoubt(operation.meta[DOUBT_NOTE], reason) === "uncallable";
+}
 
 /** Attaches the agent's parameter metadata, because only the executing node may have the agent. */
 export function withNotes(operation: Operation, notes: ParameterNotes | undefined): Operation {
@@ -100,7 +111,12 @@ export function withNotes(operation: Operation, notes: ParameterNotes | undefine
  * restart, or that affect only secrets. As in Pacemaker, each name in a list is enclosed in spaces.
  */
 function noteAttributes(operation: Operation, digest: OperationDigest): Element["attributes"] {
-  const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret, [PROGRESS_NOTE]: progress } = operation.meta;
+  const {
+    [RESTART_NOTE]: restart,
+    [SECRET_NOTE]: secret,
+    [PROGRESS_NOTE]: progress,
+    [DOUBT_NOTE]: doubt,
+  } = operation.meta;
   const digestOf = (isMeant: (name: string) => boolean): string => {
     const parameters = Object.entries(operation.parameters).filter(([name]) => isMeant(name));
     return digest({ ...operation, parameters: Object.fromEntries(parameters) });
@@ -108,6 +124,7 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
 
   const attributes: Record<string, string> = progress === undefined ? {} : { [PROGRESS]: progress };
   if (UNKNOWN_NOTE in operation.meta) attributes[ASSUMED] = "true";
+  if (doubt !== undefined) attributes[DOUBT] = doubt;
   if (restart !== undefined && operation.intervalMs === 0) {
     const names = restart.split(" ");
     attributes["op-force-restart"] = ` ${restart} `;

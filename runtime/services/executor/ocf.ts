@@ -1,6 +1,7 @@
 // Maps actions to agent verbs, and outcomes to the exit codes of the OCF Resource Agent API 1.1.
 
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import type { Doubt } from "../../model/history/doubts.ts";
 import type { AgentErrorCode, AgentOutcome, AgentVerb } from "../calls.ts";
 import type { OperationStatus } from "../operation.ts";
 
@@ -39,12 +40,18 @@ export interface ExitStatus {
   readonly rc: number;
   readonly status: OperationStatus;
   readonly reason: string;
+  readonly doubt?: Doubt;
 }
 
 /**
  * The exit status for an agent's outcome. With `wasPromoted`, the state "failed" becomes exit code 9 (failed promoted).
  */
 export function exitStatusOf(outcome: AgentOutcome, wasPromoted: boolean): ExitStatus {
+  const exit = plainExitStatus(outcome, wasPromoted);
+  return outcome.doubt === undefined ? exit : { ...exit, doubt: outcome.doubt };
+}
+
+function plainExitStatus(outcome: AgentOutcome, wasPromoted: boolean): ExitStatus {
   const reason = outcome.reason ?? "";
   switch (outcome.outcome) {
     case "exit":

@@ -6,7 +6,7 @@ import { isActive } from "../controller/status/history.ts";
 import type { Operation, OperationResult } from "../operation.ts";
 import { identityIn } from "../start-records/reported.ts";
 import type { ExecutorConfig, ExecutorEffect } from "./contract.ts";
-import { isRecorded, recordResult, withNotes } from "./history.ts";
+import { isRecorded, recordResult, withDoubt, withNotes } from "./history.ts";
 import type { ExitStatus } from "./ocf.ts";
 import { ServiceProgress } from "./progress.ts";
 import type { ResourceState } from "./resource-state.ts";
@@ -54,10 +54,10 @@ export class Results {
     return false;
   }
 
-  report(state: ResourceState, operation: Operation, exit: ExitStatus, times: RunTimes): void {
+  report(state: ResourceState, operation: Operation, { doubt, ...exit }: ExitStatus, times: RunTimes): void {
     this.#lastId += 1;
     const result: OperationResult = {
-      operation: withNotes(this.#progress.follow(operation, exit), state.notes),
+      operation: withDoubt(withNotes(this.#progress.follow(operation, exit), state.notes), doubt),
       node: this.#config.self,
       incarnation: this.#config.incarnation,
       callId: this.#lastId,

@@ -23,7 +23,6 @@
 import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
-import { isUncallable } from "../../model/history/stop-rules.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import { isProbeOperation, type Operation, type OperationResult } from "../operation.ts";
 import { type ExitStatus, exitStatusOf, isNative, isPermanentError, stateAfter, stateCode, verbOf } from "./ocf.ts";
@@ -125,7 +124,7 @@ export class OperationRun {
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     this.#diagnosis = "";
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
-    if (outcome.outcome === "error" && isUncallable(outcome.reason)) return this.#retry(outcome.reason, nowMs);
+    if (outcome.outcome === "error" && outcome.doubt === "uncallable") return this.#retry(outcome.reason, nowMs);
 
     if (this.#phase !== "precheck") this.#hasActed = true;
     if (this.#phase === "action" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
@@ -185,7 +184,8 @@ export class OperationRun {
     // The time for another try: the pause, twice the duration of this call, and a margin.
     const neededMs = this.#pauseMs + 2 * (nowMs - this.#calledMs) + READ_BACK_MAX_MS / 2;
     const isLast = !this.#hasActed && nowMs + neededMs >= this.#deadlineMs;
-    return isLast ? { next: "end", exit: { rc: OCF.genericError, status: "error", reason } } : this.#pause(nowMs);
+    if (!isLast) return this.#pause(nowMs);
+    return { next: "end", exit: { rc: OCF.genericError, status: "error", reason, doubt: "uncallable" } };
   }
 
   /** Repeats a call for which the sandbox was still starting, and extends the deadline by the lost time. */

@@ -2,7 +2,7 @@
 // call runs only once, even if the owner repeats it after a broken link, or the next owner replays its operation. See
 // "No operation is lost or run twice" in docs/internals/remote-nodes.md.
 
-import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, TAKES_DOUBT } from "../calls.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
@@ -47,6 +47,8 @@ export class DaemonCalls {
   /** By resource: the last call that changed its state, until the result of its operation is committed. */
   readonly #unsettled = new Map<string, Call>();
   #lastId = 0;
+  /** False for an owner below `FEATURES.doubts`. */
+  #ownerTakesDoubt = false;
   #pings = 0;
   #answeredPings = 0;
 
@@ -83,6 +85,9 @@ export class DaemonCalls {
   }
 
   begin({ call: requested, operation, needsLease }: Extract<OwnerMessage, { type: "call" }>): void {
+    const { [TAKES_DOUBT]: takesDoubt, ...meta } = requested.meta;
+    this.#ownerTakesDoubt = takesDoubt !== undefined;
+
     const isKnown = this.repeatOutcome(requested) || this.#find(requested.id) !== undefined;
     if (isKnown) return;
 
@@ -94,7 +99,7 @@ export class DaemonCalls {
     }
 
     this.#lastId += 1;
-    const call = { ...requested, id: this.#lastId };
+    const call = { ...requested, meta, id: this.#lastId };
     this.#waiting.push({ call, operation, needsLease: needsLease === true, ownerId: requested.id, outcome: undefined });
     this.#startWaiting();
   }
@@ -187,7 +192,8 @@ export class DaemonCalls {
 
     ended.pingsBefore = this.#pings;
     this.#ended.set(ended.call.resource.id, ended);
-    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
+    const { doubt: _, ...older } = outcome;
+    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome: this.#ownerTakesDoubt ? outcome : older });
   }
 
   #abort(running: Call, why: string): void {

@@ -6,15 +6,13 @@
 // member long before its call reaches the daemon.
 
 import { earliest, type Machine } from "../../kernel/machine.ts";
-import type { AgentCall, AgentOutcome } from "../calls.ts";
+import type { AgentCall } from "../calls.ts";
 import { Executor, type ExecutorConfig, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
 import type { Operation } from "../operation.ts";
 import { type Attached, ECHO, type OwnerMessage } from "./contract.ts";
 
 /** How far the clock runs after an echo, as a share of a call's timeout. A break costs the call no more than this. */
 const CREDIT = { share: 0.02, minMs: 50, maxMs: 1000 } as const;
-/** If the clock has stopped for this share of a call's timeout, the link may be the reason why the call timed out. */
-const DELAYED_SHARE = 0.25;
 
 export interface RemoteExecutorDeps {
   /** Drops the message if there is no link. */
@@ -29,8 +27,8 @@ export type RemoteExecutorInput = ExecutorInput | Attached;
 export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffect> {
   readonly #executor: Executor;
   readonly #deps: RemoteExecutorDeps;
-  /** The open calls by id, each with the lag at its beginning. */
-  readonly #calls = new Map<number, { readonly call: AgentCall; readonly lagMs: number }>();
+  /** The open calls by id. */
+  readonly #calls = new Map<number, AgentCall>();
   /** The executor's time. All other times here are the member's. */
   #clockMs = 0;
   /** For how long the clock has stopped in total. */
@@ -100,30 +98,16 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
     }
     if (input.type !== "plugin-outcome" || input.kind !== "resource-agent") return [input];
 
-    const outcome = this.#excuseTimeout(input.id, input.outcome);
     this.#calls.delete(input.id);
     if (input.id === ECHO.id || this.#calls.size === 0) this.#renew();
-    return [{ ...input, outcome }];
-  }
-
-  /**
-   * Makes the executor retry a monitor or stop that has timed out during a long break; both are safe to repeat. Kept
-   * for daemons of earlier releases, whose timeouts also run while an agent waits for the cluster.
-   */
-  #excuseTimeout(id: number, outcome: AgentOutcome): AgentOutcome {
-    const open = this.#calls.get(id);
-    if (open === undefined || outcome.outcome !== "timeout") return outcome;
-
-    const { verb, timeoutMs } = open.call;
-    const isDelayed = this.#lagMs - open.lagMs > timeoutMs * DELAYED_SHARE;
-    return isDelayed && (verb === "monitor" || verb === "stop") ? { ...outcome, isStarting: true } : outcome;
+    return [input];
   }
 
   #track(effect: ExecutorEffect): void {
     if (effect.type === "plugin-abort") this.#calls.delete(effect.id);
     if (effect.type !== "plugin-call" || effect.kind !== "resource-agent") return;
 
-    this.#calls.set(effect.call.id, { call: effect.call, lagMs: this.#lagMs });
+    this.#calls.set(effect.call.id, effect.call);
     this.#limitCredit(effect.call);
   }
 
@@ -131,7 +115,7 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
     this.#stopsAtMs = Number.POSITIVE_INFINITY;
     this.#echoAtMs = undefined;
     this.#givesUpAtMs = undefined;
-    for (const { call } of this.#calls.values()) this.#limitCredit(call);
+    for (const call of this.#calls.values()) this.#limitCredit(call);
   }
 
   /**
@@ -149,7 +133,7 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
    * the longest break, for the backoff of TCP.
    */
   #sendEcho(): void {
-    const longestCallMs = Math.max(0, ...[...this.#calls.values()].map(({ call }) => call.timeoutMs));
+    const longestCallMs = Math.max(0, ...[...this.#calls.values()].map(({ timeoutMs }) => timeoutMs));
     this.#givesUpAtMs = this.#nowMs + longestCallMs + 2 * this.#deps.longestBreakMs();
     this.#deps.send(ECHO);
   }

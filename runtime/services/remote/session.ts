@@ -9,9 +9,10 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
 import { compareBoots } from "../../model/fencing/boots.ts";
+import { readDoubt } from "../../model/history/doubts.ts";
 import { promiseOfNode } from "../../model/watchdog.ts";
 import { transientAttribute } from "../attributes/edits.ts";
-import { type AgentCall, TAKES_UNKNOWN } from "../calls.ts";
+import { type AgentCall, TAKES_DOUBT, TAKES_UNKNOWN } from "../calls.ts";
 import { historyOf } from "../controller/status/history.ts";
 import type { ExecutorEffect, ExecutorInput } from "../executor/executor.ts";
 import { endsRecurring, isPending } from "../executor/history.ts";
@@ -230,10 +231,18 @@ export class RemoteSession {
       case "superseded":
         this.#superseded(message.epoch, message.owner);
         break;
-      case "outcome":
-        if (this.#calls.delete(message.id) || message.id === ECHO.id)
-          this.#step({ ...message, type: "plugin-outcome", kind: "resource-agent" });
+      case "outcome": {
+        const { id, outcome } = message;
+        const doubt = readDoubt(outcome.doubt, outcome.reason);
+        if (this.#calls.delete(id) || id === ECHO.id)
+          this.#step({
+            type: "plugin-outcome",
+            kind: "resource-agent",
+            id,
+            outcome: { ...outcome, ...given({ doubt }) },
+          });
         break;
+      }
       case "attribute":
         this.#deps.emit({ ...message, remote: this.#session.remote });
         break;
@@ -429,7 +438,7 @@ export class RemoteSession {
   #call(call: AgentCall): void {
     const running = call.verb === "monitor" ? undefined : this.#executor.operationOf(call.id);
     const operation = running !== undefined && endsRecurring(running) ? running : undefined;
-    const meta = isNative(call.resource) ? { ...call.meta, [TAKES_UNKNOWN]: "true" } : call.meta;
+    const meta = { ...call.meta, [TAKES_DOUBT]: "true", ...(isNative(call.resource) && { [TAKES_UNKNOWN]: "true" }) };
     const message = { type: "call", call: { ...call, meta }, ...given({ operation }) } as const;
     const open: OpenCall = { message, isSent: false };
     this.#calls.set(call.id, open);

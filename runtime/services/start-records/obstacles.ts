@@ -14,7 +14,7 @@
 // the record does not say whether it is promoted.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
-import { UNCALLABLE } from "../../model/history/stop-rules.ts";
+import { DOUBT_TEXTS } from "../../model/history/doubts.ts";
 import { type AgentCall, type AgentOutcome, FENCED_PROBE } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import { isUnknownAnswer } from "../executor/unknown-states.ts";
@@ -24,7 +24,7 @@ import type { StartRecord } from "./records.ts";
 
 /** Marks an attempt as one that could not call the agent. The executor repeats such a call until its timeout. */
 export function asRetried(attempt: Attempt): Attempt {
-  return withOutcome(attempt, { outcome: "error", code: "generic", reason: reasonOf(attempt) });
+  return withOutcome(attempt, { outcome: "error", code: "generic", reason: reasonOf(attempt), doubt: "uncallable" });
 }
 
 /** The answer to a monitor of a recorded service whose agent cannot be called: the monitor rows of the table above. */
@@ -38,7 +38,7 @@ export function asUnmonitored(attempt: Attempt, call: AgentCall, record: StartRe
   if (attempt.obstacle === "broken-node" || isRoleOpen) return asRetried(attempt);
 
   const code = state === "promoted" ? OCF.degradedPromoted : OCF.degraded;
-  return withOutcome(attempt, { outcome: "exit", code, reason });
+  return withOutcome(attempt, { outcome: "exit", code, reason, doubt: "uncallable" });
 }
 
 /**
@@ -54,7 +54,7 @@ export function withLastState(attempt: Attempt, call: AgentCall, record: StartRe
 }
 
 function reasonOf({ outcome }: Attempt): string {
-  return `${UNCALLABLE} ${outcome.reason ?? "no reason given"}`;
+  return `${DOUBT_TEXTS.uncallable} ${outcome.reason ?? "no reason given"}`;
 }
 
 function hasRoles({ meta }: AgentCall, { cloneMeta = meta }: StartRecord): boolean {

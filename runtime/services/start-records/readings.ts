@@ -2,7 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
-import { UNREADABLE } from "../../model/history/stop-rules.ts";
+import { DOUBT_TEXTS } from "../../model/history/doubts.ts";
 import { type DegradationCause, UNSTARTABLE, withDegradation } from "../../model/records/resource-report.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
@@ -53,20 +53,25 @@ export function asUnstartable<Result extends Attempt>(
 export function withExitReport(attempt: Attempt): Attempt {
   const { outcome, report } = attempt;
   if (outcome.outcome !== "exit" || withoutDegradation(outcome.code) === outcome.code) return attempt;
-  return { ...attempt, report: { degraded: outcome.reason, ...report } };
+
+  const degradedBy = outcome.doubt === "uncallable" ? [outcome.doubt] : undefined;
+  return { ...attempt, report: { degraded: outcome.reason, ...given({ degradedBy }), ...report } };
 }
 
 /**
- * Adjusts the probe of a recorded service if the agent gave no verdict: marks the reason as unreadable, and turns a
+ * Adjusts the probe of a recorded service if the agent gave no verdict: marks it as unreadable, and turns a
  * refusal that would count as "not running" into a failure.
  */
 export function withoutRefusal(attempt: Attempt): Attempt {
   const { outcome } = attempt;
-  const reason = `${UNREADABLE} ${outcome.reason ?? ""}`.trim();
+  const unreadable = {
+    doubt: "unreadable",
+    reason: `${DOUBT_TEXTS.unreadable} ${outcome.reason ?? ""}`.trim(),
+  } as const;
   if (!UNUSABLE.has(exitStatusOf(outcome, false).rc)) {
     const isUnanswered = outcome.outcome === "error" && attempt.obstacle === undefined && !("isStarting" in outcome);
-    return isUnanswered ? withOutcome(attempt, { ...outcome, reason }) : attempt;
+    return isUnanswered ? withOutcome(attempt, { ...outcome, ...unreadable }) : attempt;
   }
 
-  return withOutcome(attempt, { outcome: "error", code: "generic", reason });
+  return withOutcome(attempt, { outcome: "error", code: "generic", ...unreadable });
 }

@@ -1,6 +1,7 @@
 // Schemas of the calls of resource agents, and of their outcomes.
 
 import * as Type from "typebox";
+import { DOUBTS } from "../../model/history/doubts.ts";
 import { closed } from "../../model/values/schema.ts";
 import { cibName, count, milliseconds, onlyTrue, parameters, text } from "./fields.ts";
 import { resourceSchema } from "./operations.ts";
@@ -53,6 +54,8 @@ const outcomeNotes = {
   ),
   /** The agent that started the resource, if it has served the call instead of the configured one. */
   servedBy: Type.Optional(resourceSchema),
+  /** Why the outcome does not show the state of the service. */
+  doubt: Type.Optional(Type.Enum(DOUBTS)),
 };
 
 function outcome<const Name extends string, Members extends Type.TProperties>(name: Name, members: Members) {

@@ -21,6 +21,7 @@ const REPORT: StatusReport = {
   inFlight: [],
   operations: [],
   fencingHistory: [],
+  quorum: { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false },
   acceptsLoss: false,
   longestLagMs: 0,
   stateDirectory: "/var/lib/systole",

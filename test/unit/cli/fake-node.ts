@@ -446,6 +446,7 @@ export class FakeNode {
         moves: [{ resource: "till", from: "n1", to: "n2", step: "starting" }],
       },
       fencingHistory: this.fences,
+      quorum: { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false },
       acceptsLoss: false,
       longestLagMs: 0,
       stateDirectory: "/var/lib/systole",

@@ -22,6 +22,7 @@ function report(plugins: StatusReport["plugins"], alertProblems: readonly string
     plugins,
     operations: [],
     fencingHistory: [],
+    quorum: { neededVotes: 2, twoNode: false, waitForAll: false, autoTieBreaker: false },
     acceptsLoss: false,
     longestLagMs: 0,
     stateDirectory: "/var/lib/systole",

@@ -20,7 +20,6 @@ type NodeLevel = ApiResult<"log-level">["nodes"][number];
 const WITHOUT_ANSWER = {
   absent: "offline; it starts with its configured level",
   silent: "unknown, because it did not respond. Try again.",
-  "too-old": "unknown, because it runs an earlier release. Upgrade it first.",
 } as const;
 
 export async function runGet(io: CliIo, flags: LogLevelFlags): Promise<void> {
@@ -39,7 +38,7 @@ export async function runSet(io: CliIo, flags: LogLevelFlags, level: LogLevel | 
   const { nodes } = await withClient(io, flags, (session) => session.call("log-level-set", params));
   const isDone = nodes.every(({ state }) => state === "answered" || (state === "absent" && node === undefined));
   print(io, flags, nodes, isDone);
-  if (!isDone) throw refused(nodes.some(({ state }) => state === "too-old") ? "node-too-old" : "no-answer", "");
+  if (!isDone) throw refused("no-answer", "");
 }
 
 function print(io: CliIo, { json }: LogLevelFlags, nodes: readonly NodeLevel[], ok: boolean): void {

@@ -21,7 +21,6 @@ const FAULTS_PAGE = 5;
 const TONES = { up: "good", lost: "bad", unbound: "bad", heard: "warn", silent: "neutral" } as const;
 const UNKNOWN = {
   absent: "is not in this partition",
-  older: "runs an older release",
   silent: "did not respond",
 } as const;
 

@@ -25,14 +25,9 @@ export function fileError(action: string, path: string, error: unknown): AgentEr
   if (error instanceof AgentError) return error;
   const code = systemCode(error);
   const kind = code === "EACCES" || code === "EPERM" || code === "EROFS" ? "privileges" : "generic";
-  return new AgentError(
-    kind,
-    `Cannot ${action} ${path} (${code || String(error)}): check the path and its permissions.`,
-    {
-      cause: error,
-      systemCode: code || undefined,
-    },
-  );
+  const advice = code === "ENOENT" ? "it does not exist" : "check the path and its permissions";
+  const text = `Cannot ${action} ${path} (${code || String(error)}): ${advice}.`;
+  return new AgentError(kind, text, { cause: error, systemCode: code || undefined });
 }
 
 export function noDirectory(action: string, path: string): never {

@@ -2,8 +2,9 @@
 // The service has not been touched. So the engine records no failure and probes it again, and the next plan decides
 // whether it has to stop.
 
+import { doubtOf } from "../../../model/history/doubts.ts";
 import { isReload } from "../../../model/history/failed-reload.ts";
-import { isUncallable } from "../../../model/history/stop-rules.ts";
+import { isUncalled } from "../../executor/history.ts";
 import type { OperationResult } from "../../operation.ts";
 import type { TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
@@ -13,17 +14,18 @@ import { historyOf, isHealthyOn } from "../status/history.ts";
  * Whether the result is the first such failure of a stop, demotion or reload of a healthy service that is to stay here.
  */
 export function isUntriedRestart(
-  { node, operation, reason }: OperationResult,
+  result: OperationResult,
   graph: TransitionGraph | undefined,
   { writer: { working } }: ControllerContext,
 ): boolean {
+  const { node, operation } = result;
   const { action, resource, meta } = operation;
   const goesDown = action === "stop" || action === "demote";
-  if (!isUncallable(reason) || !(goesDown || isReload(action)) || meta["on_fail"] === "fence") return false;
+  if (!isUncalled(result) || !(goesDown || isReload(action)) || meta["on_fail"] === "fence") return false;
 
   const entries = historyOf(working, `${node}`, resource.id)?.children ?? [];
   // The history already showed that the agent cannot be called, so the plan has allowed for that.
-  const wasKnown = entries.some(({ attributes }) => isUncallable(attributes["exit-reason"]));
+  const wasKnown = entries.some((entry) => doubtOf(entry) === "uncallable");
   const planned = graph?.synapses.map((synapse) => synapse.action) ?? [];
   const here = planned.filter(({ primitive, nodeId }) => primitive?.id === resource.id && nodeId === `${node}`);
 

@@ -1,8 +1,7 @@
 // Writes an operation result to the status section and the log.
 
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
-import { isUncallable } from "../../../model/history/stop-rules.ts";
-import { isFailure, isFoundActive, isFoundUnknown } from "../../executor/history.ts";
+import { isFailure, isFoundActive, isFoundUnknown, isUncalled } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../../operation.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
@@ -41,7 +40,7 @@ export function writeResult(
   const code = isBad ? `${action}-failed` : `${action}-done`;
   const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
-  const isUnmonitored = !isBad && isUncallable(result.reason);
+  const isUnmonitored = !isBad && isUncalled(result);
   if (text !== undefined && isUnmonitored)
     context.report({ kind: "plugin", code: "agent-uncallable", text, severity: "error", ...about });
   else if (text !== undefined && isFoundUnknown(result))

@@ -4,9 +4,10 @@
 import { NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../../../model/fencing/waits.ts";
+import { doubtOf } from "../../../model/history/doubts.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
-import { isUncallable, type Progress, REPROBE, RETRY, sparedProgress } from "../../../model/history/stop-rules.ts";
+import { type Progress, REPROBE, RETRY, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { lacksKey } from "../../../model/records/remote-access.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -55,7 +56,7 @@ export function readFact(
   // A resource that was only probed counts as stopped. Its failure blocks it and its dependents, but neither its
   // prerequisites nor a shutdown.
   const role = spared === "probe" ? "Stopped" : state.role;
-  const uncallable = state.failed === undefined && isUncallable(state.degraded?.element.attributes["exit-reason"]);
+  const uncallable = !state.failed && state.degraded !== undefined && doubtOf(state.degraded.element) === "uncallable";
 
   // The fence of a lost node recovers from all that has failed there, so those failures are moot. Without fencing, a
   // remote node comes back as it was, and its failures still count.

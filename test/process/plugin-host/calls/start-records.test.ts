@@ -20,7 +20,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
-import { isUncallable } from "../../../../runtime/model/history/stop-rules.ts";
 import { lockProperty, lockValue } from "../../../../runtime/model/records/plugin-lock.ts";
 import { BootMemory } from "../../../../runtime/plugin-host/calls/boot-memory.ts";
 import { Watches } from "../../../../runtime/plugin-host/calls/watches.ts";
@@ -111,7 +110,7 @@ function openSite(t: TestContext, provider: "systole" | "lab") {
       timeoutMs,
       intervalMs: 0,
     });
-    return outcome.outcome === "error" && isUncallable(outcome.reason) ? "retried" : exitStatusOf(outcome, false).rc;
+    return outcome.outcome === "error" && outcome.doubt === "uncallable" ? "retried" : exitStatusOf(outcome, false).rc;
   };
   const calls = async (...verbs: AgentCall["verb"][]) => {
     const results = [];

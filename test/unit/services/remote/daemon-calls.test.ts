@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AgentVerb } from "../../../../runtime/services/calls.ts";
+import { type AgentVerb, TAKES_DOUBT } from "../../../../runtime/services/calls.ts";
 import { DaemonCalls } from "../../../../runtime/services/remote/daemon-calls.ts";
 
 test("a call waits until the aborted call of its resource has ended, and those of other resources do not", () => {
@@ -57,4 +57,24 @@ test("an outcome is kept until later pings are answered, and that of a start bey
   repeat(() => calls.pingSent());
   repeat(() => calls.pongReceived());
   assert.deepEqual(kept(), ["start"]);
+});
+
+test("only an owner that asks gets the doubt of an outcome, and the agent does not see its question", () => {
+  const reported = (meta) => {
+    const seen = {};
+    const calls = new DaemonCalls({
+      perform: ({ call }) => Object.assign(seen, { meta: call.meta }),
+      send: ({ outcome }) => Object.assign(seen, { doubt: outcome.doubt }),
+      allowsActivation: () => true,
+    });
+    const resource = { id: "web", class: "ocf", type: "dummy" };
+    calls.begin({
+      type: "call",
+      call: { id: 7, resource, verb: "stop", parameters: {}, meta, timeoutMs: 1_000, intervalMs: 0 },
+    });
+    calls.ended(1, { outcome: "error", code: "generic", reason: "no sandbox", doubt: "uncallable" });
+    return seen;
+  };
+  assert.deepEqual(reported({ [TAKES_DOUBT]: "true" }), { meta: {}, doubt: "uncallable" });
+  assert.deepEqual(reported({}), { meta: {}, doubt: undefined });
 });

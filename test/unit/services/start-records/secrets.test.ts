@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
-import { isUncallable } from "../../../../runtime/model/history/stop-rules.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { Machine } from "./machine.ts";
@@ -73,7 +72,7 @@ class Site extends Machine {
   stops(): boolean {
     const outcome = this.perform("stop");
     if (outcome.outcome === "state") return true;
-    if (isUncallable(outcome.reason)) return false;
+    if (outcome.doubt === "uncallable") return false;
     return this.#provider === "lab" ? exitStatusOf(outcome, false).rc === 0 : this.rc("monitor") === OCF.notRunning;
   }
 }

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
-import { isUnreadable } from "../../../../runtime/model/history/stop-rules.ts";
 import { type AgentCall, type AgentOutcome, CRASH_PROBE, FENCED_PROBE } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { placementMeta } from "../../../../runtime/services/executor/placement-meta.ts";
@@ -111,7 +110,7 @@ test("the probe of a recorded service tells an agent's error from its verdict", 
     { outcome: "state", state: "failed" },
   ] as const;
   assert.deepEqual(
-    outcomes.map((outcome) => isUnreadable(call("monitor", outcome).reason)),
-    [true, false],
+    outcomes.map((outcome) => call("monitor", outcome).doubt),
+    ["unreadable", undefined],
   );
 });

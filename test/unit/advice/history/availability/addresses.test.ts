@@ -32,7 +32,12 @@ function witnessedNode() {
   let callId = 0;
   // Records the result of an operation on n1. The exit code 7 means "not running".
   const perform = (id: string, action: string, seconds: number, rc = 0) => {
-    const operation = { action, resource: { id, class: "ocf" }, intervalMs: action === "monitor" ? 10_000 : 0 };
+    const operation = {
+      action,
+      resource: { id, class: "ocf" },
+      meta: {},
+      intervalMs: action === "monitor" ? 10_000 : 0,
+    };
     const outcome = { rc, status: "done", reason: "", startedEpochMs: seconds * 1_000, execTimeMs: 0 };
     marks.add(witness.result({ operation, callId: ++callId, ...outcome }));
   };

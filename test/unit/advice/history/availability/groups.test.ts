@@ -45,7 +45,12 @@ function witnessed(resources: string) {
   // Records the same result for each of the resources in `ids`, which are separated by spaces.
   const perform = (node: keyof typeof witnesses, action: string, ids: string, seconds: number, rc = 0) => {
     for (const id of ids.split(" ")) {
-      const operation = { action, resource: { id, class: "ocf" }, intervalMs: action === "monitor" ? 10_000 : 0 };
+      const operation = {
+        action,
+        resource: { id, class: "ocf" },
+        meta: {},
+        intervalMs: action === "monitor" ? 10_000 : 0,
+      };
       const outcome = { rc, status: "done", reason: "", startedEpochMs: seconds * 1_000, execTimeMs: 0 };
       marks.add(witnesses[node].result({ operation, callId: ++callId, ...outcome }));
     }
