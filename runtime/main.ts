@@ -18,10 +18,12 @@ import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { statusOf } from "./api/status-report.ts";
 import { ViewFormation } from "./api/view-formation.ts";
+import { versionOf } from "./kernel/cib/version.ts";
 import { STARVATION_FACTOR } from "./kernel/membership/contract.ts";
 import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
+import { isLarge } from "./model/capacity.ts";
 import { NodeLosses } from "./model/status/losses.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
@@ -63,6 +65,7 @@ import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
+import type { Workload } from "./os/processes/v8-flags.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
@@ -76,6 +79,7 @@ import { machineObservers } from "./services/observers.ts";
 
 export interface RunningNode {
   readonly log: ProcessLog;
+  workload(): Workload;
   /** Reopens the log and the audit file after log rotation, and applies the settings that need no restart. */
   reload(): void;
   /** Moves resources away, leaves the view, and resolves `ended`. */
@@ -338,7 +342,7 @@ async function assemble(
   start: NodeStart,
   parts: ProcessParts,
   closers: Closers,
-): Promise<Pick<RunningNode, "shutdown" | "ended" | "reload">> {
+): Promise<Pick<RunningNode, "shutdown" | "ended" | "reload" | "workload">> {
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
@@ -436,5 +440,6 @@ async function assemble(
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });
   const reload = openService(served, parts, closers);
-  return { ended, shutdown: () => host.shutdown(), reload };
+  const workload = () => ({ hasLargeWork: isLarge(host.cib), changes: versionOf(host.cib).epoch });
+  return { ended, shutdown: () => host.shutdown(), reload, workload };
 }

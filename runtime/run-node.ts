@@ -7,6 +7,7 @@ import { closeInTime, guardStart, logPriority, prepareProcess, STOP_SIGNALS } fr
 import { EXIT } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
+import { followWorkload } from "./os/processes/own-memory.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
 
 /**
@@ -33,6 +34,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
   if (unbound !== undefined) node.log.write("warn", unbound, { code: "corosync-unit" });
   logPriority(node.log, config, priority);
+  followWorkload(() => node.workload());
   clearExitReason(config.socket);
   const onRestarted = handleSignals(node);
   onStarted(node.log);

@@ -5,10 +5,8 @@ import { basename, dirname } from "node:path";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, PROGRAM } from "../lab/cluster.ts";
-import { runSync } from "../lab/command.ts";
 import { type SystemdMachine, systemdMachines } from "../lab/machines/systemd.ts";
 import { LINKS } from "../lab/network.ts";
-import { nodeFlags } from "../lab/node-flags.ts";
 import type { Scope } from "../scope.ts";
 import {
   ADDRESS,
@@ -42,14 +40,11 @@ export class SystemdSite {
       links: [{ address: `${LINKS[0]}${id}`, port: cluster.port }],
     }));
 
-    // `--node` has put its directory first on the PATH.
-    const flags = nodeFlags(runSync(["node", "--version"]));
     for (const node of cluster.nodes) {
       cluster.configure(node, { nodes });
       cluster.networks?.addServiceLink(node.id);
-      cluster
-        .machine(node)
-        .start(["env", "node", ...flags, PROGRAM, "node", node.configPath], { TMPDIR: cluster.directory });
+      // `--node` has put its directory first on the PATH.
+      cluster.machine(node).start(["env", "node", PROGRAM, "node", node.configPath], { TMPDIR: cluster.directory });
     }
     await cluster.together(...cluster.nodes);
     for (const node of cluster.nodes) await cluster.sh(node, PREPARATION);

@@ -23,7 +23,6 @@ import { attempt, type Command, type CommandResult, outputOf, WAIT_MS } from "./
 import { keepLogs } from "./logs.ts";
 import { type ClusterNode, type Environment, Machine, type Machines } from "./machine.ts";
 import { LINKS, Network } from "./network.ts";
-import { nodeFlags } from "./node-flags.ts";
 
 export { allowed, type CommandResult, WAIT_MS } from "./command.ts";
 export { configuration, dummy, pairs } from "./configuration.ts";
@@ -146,8 +145,7 @@ export class Cluster<Kind extends Machine = Machine> {
     const machine = this.machine(node);
     const last = this.watch.reports().find((entry) => entry.node.id === node.id);
     if (!machine.isRunning && last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
-    const command = [process.execPath, ...nodeFlags(), program, "node", node.configPath];
-    machine.start(command, { TMPDIR: this.directory, ...environment });
+    machine.start([process.execPath, program, "node", node.configPath], { TMPDIR: this.directory, ...environment });
   }
 
   /** Starts all nodes, and waits until they are in one view. */

@@ -23,7 +23,6 @@ import { attempt, outputOf, WAIT_MS } from "./command.ts";
 import { pairs } from "./configuration.ts";
 import { type ClusterNode, type Environment, Machine, type Machines } from "./machine.ts";
 import { LINKS } from "./network.ts";
-import { nodeFlags } from "./node-flags.ts";
 
 /** Above those of the members, so that a remote node is never taken for one. */
 const FIRST_ID = 100;
@@ -106,7 +105,7 @@ export class RemoteNodes<Kind extends Machine = Machine> {
   }
 
   powerOn(node: ClusterNode, environment: Environment = {}, program = PROGRAM): void {
-    const command = [process.execPath, ...nodeFlags(), program, "remote", "run", node.configPath];
+    const command = [process.execPath, program, "remote", "run", node.configPath];
     this.machine(node).start(command, { TMPDIR: this.#cluster.directory, ...environment });
   }
 

@@ -43,10 +43,10 @@ export class Testbed {
 
     const PATH = `${directory}/bin:${process.env["PATH"]}`;
     const env = { PATH, HOME: directory, LAB_DIR: this.path(), LAB_BUILD: dirname(PROGRAM), LC_ALL: "C.UTF-8" };
-    const { NODE_COMPILE_CACHE } = process.env;
+    const { NODE_COMPILE_CACHE, SYSTOLE_FAVOUR_SPEED } = process.env;
     // The kernel shares CPU time between sessions, so testbeds in one session would wait for each other.
     this.#options = {
-      env: { ...env, NODE_COMPILE_CACHE },
+      env: { ...env, NODE_COMPILE_CACHE, SYSTOLE_FAVOUR_SPEED },
       timeout: COMMAND_TIMEOUT_MS,
       detached: true,
     };
