@@ -72,6 +72,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/programs/posix-spawn.ts",
     "os/programs/user.ts",
     "os/scheduling-priority.ts",
+    "os/shortages.ts",
     "os/watch/units.ts",
     "plugin-host/capabilities/network/trust-store.ts",
     "plugin-host/classes/systemd-units.ts",

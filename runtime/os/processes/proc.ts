@@ -7,6 +7,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { succeeds, tryOrUndefined } from "../best-effort.ts";
+import { noteFailedCall } from "../shortages.ts";
 
 /** From /proc/PID/stat. */
 export interface ProcessFacts {
@@ -42,7 +43,8 @@ export function procText(path: string): string | undefined {
       more = readSync(descriptor, page, size, page.length - size, null);
     }
     return page.toString("latin1", 0, size);
-  } catch {
+  } catch (error) {
+    noteFailedCall(error);
     return undefined;
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);

@@ -3,6 +3,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { EventEmitter } from "node:events";
+import { noteFailedStart } from "../shortages.ts";
 import type { ProgramStart } from "./user.ts";
 
 export interface SpawnRequest extends ProgramStart {
@@ -38,5 +39,13 @@ export function useForklessSpawn(wanted: ForklessSpawn | undefined): void {
 /** The process gets a session of its own. */
 export function spawnProcess(request: SpawnRequest): SpawnedProcess {
   const { file, args, directory: cwd, env, stdio, user } = request;
-  return forklessSpawn?.(request) ?? spawn(file, args, { cwd, env, stdio: [...stdio], detached: true, ...user });
+  try {
+    const child =
+      forklessSpawn?.(request) ?? spawn(file, args, { cwd, env, stdio: [...stdio], detached: true, ...user });
+    if (child.pid === undefined) child.once("error", noteFailedStart);
+    return child;
+  } catch (error) {
+    noteFailedStart(error);
+    throw error;
+  }
 }

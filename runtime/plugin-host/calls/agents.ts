@@ -25,7 +25,7 @@ import type { CallPlan } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { followMovedSecrets } from "./moved-secrets.ts";
-import { isNodeBroken } from "./obstacles.ts";
+import { isNodeBroken, monitorThroughShortage } from "./obstacles.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { SecretValues, type Values } from "./secret-values.ts";
 import { openStartRecords } from "./started.ts";
@@ -172,11 +172,21 @@ export class AgentCalls {
     });
   }
 
+  #attempt(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
+    const { verb, resource } = invocation.call;
+    const run = () => this.#invoke(invocation, values, signal, endsMs);
+    if (verb !== "monitor") return run();
+
+    const wasPromoted = this.#records.of(resource.id)?.state === "promoted";
+    const hasDied = () => this.#hasDied(resource.id, signal);
+    return monitorThroughShortage({ run, hasDied, wasPromoted, signal, endsMs });
+  }
+
   /**
    * Makes one invocation. An error before the agent has begun is no answer of the agent, and is returned as an obstacle
    * (services/start-records/obstacles.ts).
    */
-  async #attempt(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
+  async #invoke(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
     const { verb, resource } = invocation.call;
     let hasBegun = false;
     const begin: Invocation["begin"] = (terms) => {

@@ -3,6 +3,7 @@
 import type { Dns } from "../../../sdk/grants/names.ts";
 import type { FileReader, FileWriter, Http, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
 import type { Shell } from "../../../sdk/shell.ts";
+import { noteFailedCall } from "../../os/shortages.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
@@ -23,14 +24,22 @@ export interface HostIo {
   readonly dns: Dns;
 }
 
-/** A guard that revokes a capability when the signal fires: it then neither starts nor returns a result. */
+/**
+ * A guard that revokes a capability when the signal fires: it then neither starts nor returns a result. It also notes a
+ * shortage, because the plugin may catch the error.
+ */
 export function abortGuard(signal: AbortSignal): Guard {
   return (perform) =>
     async (...args) => {
       signal.throwIfAborted();
-      const result = await perform(...args);
-      signal.throwIfAborted();
-      return result;
+      try {
+        const result = await perform(...args);
+        signal.throwIfAborted();
+        return result;
+      } catch (error) {
+        noteFailedCall(error);
+        throw error;
+      }
     };
 }
 

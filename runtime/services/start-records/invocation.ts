@@ -61,9 +61,9 @@ export interface Invocation {
 
 /**
  * Why the agent could not be called, and what the host knows without it: that the node is broken, that the service has
- * died, or neither ("agent").
+ * died, or neither ("agent"). "shortage": a monitor has lacked tasks, memory or descriptors, and so cannot tell.
  */
-export type Obstacle = "agent" | "broken-node" | "dead-service";
+export type Obstacle = "agent" | "broken-node" | "dead-service" | "shortage";
 
 /** The result of an invocation. */
 export interface Attempt {

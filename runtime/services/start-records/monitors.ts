@@ -98,7 +98,7 @@ function* monitorRecorded(job: Job, basis: StartRecord): Steps {
 
   // The agent could not be called, or cannot tell, so the record supplies the state.
   if (attempt.obstacle !== undefined || isUnknownAnswer(attempt.outcome)) {
-    const assume = attempt.obstacle === undefined ? withLastState : asUnmonitored;
+    const assume = isUnknownAnswer(attempt.outcome) ? withLastState : asUnmonitored;
     const assumed = call.isPartOfStart ? attempt : assume(attempt, call, basis);
     return isProbe && !isSame(basis, configured) ? withStartParameters(assumed, basis) : assumed;
   }

@@ -2,6 +2,7 @@
 // state in the record, on which that answer depends.
 //
 //   record  call                       the service and its node         answer
+//   any     monitor                    the node has a shortage          cannot tell (executor/unknown-states.ts)
 //   none    stop                                                        stopped (stops.ts)
 //   none    any other                                                   the error
 //   yes     monitor                    not known to have failed         runs on in its role, degraded
