@@ -58,9 +58,9 @@ export class DaemonProcess implements ProcessFacts {
   readonly #driver: Driver<DaemonInput, DaemonEffect>;
   readonly #links = new Map<LinkId, AcceptedLink>();
   /**
-   * The owner that has sent each call. The key is the call's `meta` object, because the daemon changes the call's id.
+   * The owner that has sent each call. The key is the call's `parameters` object, which the daemon passes on as it is.
    */
-  readonly #senders = new WeakMap<AgentCall["meta"], Ownership | undefined>();
+  readonly #senders = new WeakMap<AgentCall["parameters"], Ownership | undefined>();
   #lastLink = 0;
   #runningSinceMs: number;
 
@@ -138,9 +138,9 @@ export class DaemonProcess implements ProcessFacts {
       return;
     }
 
-    const meta = { ...message.call.meta };
-    this.#senders.set(meta, accepted.claim);
-    this.#driver.input({ type: "link-message", link, message: { ...message, call: { ...message.call, meta } } });
+    const call = { ...message.call, parameters: { ...message.call.parameters } };
+    this.#senders.set(call.parameters, accepted.claim);
+    this.#driver.input({ type: "link-message", link, message: { ...message, call } });
   }
 
   #perform(effect: DaemonEffect): void {
@@ -199,7 +199,7 @@ export class DaemonProcess implements ProcessFacts {
 
   #callAgent(call: AgentCall): void {
     const by = { node: this.#machine, incarnation: this.incarnation };
-    this.#environment.observe({ seen: "remote-call", ...by, call, sender: this.#senders.get(call.meta) });
+    this.#environment.observe({ seen: "remote-call", ...by, call, sender: this.#senders.get(call.parameters) });
 
     this.#machine.agents.perform(call, (outcome) => {
       this.#environment.observe({ seen: "agent-answer", ...by, resource: baseName(call.resource.id), call, outcome });
