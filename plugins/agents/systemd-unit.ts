@@ -74,11 +74,19 @@ const permissions = {
     "journalctl --quiet --no-pager --output=cat --lines=5 _SYSTEMD_INVOCATION_ID=*",
     "mkdir -p /run/systemd/system/*.d",
     CLIENTS_COMMAND,
+    "cat /proc/locks",
+    "stat --format=%i:%n -- ...",
+    "dpkg-query --search -- ...",
+    "dpkg-query --show --showformat=* -- ...",
+    "find -L /proc/*/fd -maxdepth 1 -type f",
+    "rpm --query --nosignature --nodigest --queryformat=%{NAME}:%{INSTALLTID}\\n --file -- ...",
+    "rpm --query --nosignature --nodigest --queryformat=%{NAME}:%{INSTALLTID}\\n --nomanifest --package -- ...",
   ],
+  record: true,
   daemon: [],
   net: ["{address}", "{health}"],
   unix: ["{address}"],
-  read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/*.d/*-systole*.conf"],
+  read: ["/proc/stat", "/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/*.d/*-systole*.conf"],
   write: ["/run/systemd/system/*.d/*-systole*.conf"],
 } as const;
 
@@ -101,7 +109,7 @@ async function systemctl(run: Run, args: readonly string[]): Promise<RunResult> 
   return result;
 }
 
-function unitOf({ fs, log, params: { unit }, remainingMs, run, sleep }: Ctx): SystemdUnit {
+function unitOf({ fs, log, params: { unit }, record, remainingMs, run, sleep }: Ctx): SystemdUnit {
   return new SystemdUnit(unit, {
     systemctl: (args) => systemctl(run, args),
     journalctl: (args) =>
@@ -109,6 +117,8 @@ function unitOf({ fs, log, params: { unit }, remainingMs, run, sleep }: Ctx): Sy
         run("journalctl", args, { allowFailure: true }).then(({ stdout }) => stdout),
         sleep(Math.min(JOURNAL_TIMEOUT_MS, remainingMs() / 2)).then(() => ""),
       ]),
+    query: (program, args) => run(program, args, { allowFailure: true }),
+    jobRecord: record,
     readText: (path) => fs.readText(path),
     async writeDropIn(directory, path, text) {
       const { code, stderr } = await run("mkdir", ["-p", directory], { allowFailure: true });

@@ -1,6 +1,6 @@
 // What the control of a systemd unit needs from its caller.
 
-import type { BaseContext, RunResult } from "../context.ts";
+import type { BaseContext, RunResult, SharedRecord } from "../context.ts";
 
 /** The I/O that a `SystemdUnit` needs. */
 export interface SystemdAccess {
@@ -11,6 +11,13 @@ export interface SystemdAccess {
    * the message of a failure quotes no output.
    */
   journalctl?(args: readonly string[]): Promise<string>;
+  /**
+   * Runs a program that asks about packages (`cat`, `stat`, `find`, `dpkg-query` or `rpm`), and resolves whatever its
+   * exit code is. If it is absent, a start does not wait for the installation of the unit's package.
+   */
+  query?(program: string, args: readonly string[]): Promise<RunResult>;
+  /** Keeps the failure of a timer's job. If it is absent, a move or a reboot ends the report of that failure. */
+  readonly jobRecord?: SharedRecord;
   /** Undefined if the file does not exist. */
   readText(path: string): Promise<string | undefined>;
   /**

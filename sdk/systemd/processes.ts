@@ -67,12 +67,15 @@ export async function lastOutput(access: SystemdAccess, unit: ShownUnit): Promis
   return quotedOutput(output ?? "");
 }
 
-export async function describeFailure(access: SystemdAccess, name: string, unit: ShownUnit): Promise<string> {
+/** Such as ": its main process ended with exit code 1". Empty if that process has not failed. */
+export function endingOf(unit: ShownUnit): string {
   const how = ENDINGS[unitProperty(unit, "ExecMainCode")];
   const status = unitProperty(unit, "ExecMainStatus");
-  const ending = how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
+  return how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
+}
 
+export async function describeFailure(access: SystemdAccess, name: string, unit: ShownUnit): Promise<string> {
   const result = unitProperty(unit, "Result");
   const failure = result === "success" ? `${name} has ended` : `${name} has failed (${result})`;
-  return `${failure}${ending}${await lastOutput(access, unit)}. See: journalctl -u ${name}`;
+  return `${failure}${endingOf(unit)}${await lastOutput(access, unit)}. See: journalctl -u ${name}`;
 }

@@ -13,7 +13,7 @@ export type ReadUnits = (names: readonly string[]) => Promise<ShownUnit[]>;
 export const STATE_PROPERTIES = [
   "LoadState,ActiveState,SubState,UnitFileState,Result,MainPID,ExecMainCode,ExecMainStatus,InvocationID,Job",
   "Id,ExecMainPID,DropInPaths,KillMode,ControlGroup,Slice,TasksCurrent,Type,RemainAfterExit,CanStop",
-  "ConditionResult,ConditionTimestampMonotonic,CanReload,ReloadResult",
+  "ConditionResult,ConditionTimestampMonotonic,CanReload,ReloadResult,InactiveExitTimestampMonotonic",
   "Wants,Requires,BindsTo,Upholds,ConsistsOf,BoundBy,PropagatesStopTo,Triggers,TriggeredBy",
 ].join(",");
 

@@ -6,7 +6,9 @@ import type { ResourceReport } from "../resource-agent.ts";
 import type { SystemdAccess, UnitCall } from "./access.ts";
 import { type DropIn, dropInOf, exists, hasLoaded, removeDropIns, writeDropIn } from "./drop-ins.ts";
 import { type Family, hasEnded, hasJob, isExpected, membersOf, phaseOf, readFamily } from "./family.ts";
+import { type JobMemory, reportJob } from "./job.ts";
 import { Manager } from "./manager.ts";
+import { awaitPackages, findInstallers } from "./packages.ts";
 import { describeFailure, hasProcesses, startTicksOf } from "./processes.ts";
 import { idOf, type ShownUnit, STATE_PROPERTIES, unitProperty } from "./properties.ts";
 import { reloadFamily, requireManageable, startFamily } from "./start.ts";
@@ -22,10 +24,10 @@ interface UnitFailure {
 type Health = "running" | ResourceReport | UnitFailure;
 
 /**
- * What one monitor of a unit leaves for the next. It may be lost: it only saves queries, and bounds the wait for a
- * restart.
+ * What one monitor of a unit leaves for the next. It may be lost: it only saves queries and writes, and bounds the
+ * wait for a restart.
  */
-interface Memory {
+interface Memory extends JobMemory {
   /** The ids (names with aliases resolved) of the unit and of the parts that have to be active. */
   ids?: readonly string[];
   /**
@@ -110,7 +112,8 @@ export class SystemdUnit {
 
   /**
    * The result of a monitor. `check` tests the health of an active unit. A unit that systemd restarts counts as
-   * running, within the resource's timeouts. An active unit gets its drop-ins, unless the resource is unmanaged.
+   * running, within the resource's timeouts. An active unit gets its drop-ins, unless the resource is unmanaged. A timer
+   * is degraded from a failure of its job until the next success.
    */
   async state(call: UnitCall, check?: () => Promise<Health>): Promise<Health | "stopped"> {
     const deps = this.#depsFor(call);
@@ -141,7 +144,7 @@ export class SystemdUnit {
     memory.healthyRun = runOf(expected);
     memory.restartSinceMs = undefined;
     if (isAdopted && family.parts.length === 0) await this.#rememberMain(family.main, this.#dropInsOf(family)[0]);
-    return health;
+    return health === "running" ? ((await reportJob(deps, family.main, memory)) ?? health) : health;
   }
 
   /**
@@ -155,19 +158,16 @@ export class SystemdUnit {
     return active && `${idOf(active)} is active.`;
   }
 
-  /** Resolves when the unit and its parts are active. */
+  /** Resolves when the unit and its parts are active. It first waits while their package is being installed. */
   async start(call: UnitCall): Promise<void> {
     const deps = this.#depsFor(call);
     this.#forget();
-    const family = await this.#family(deps);
-    requireManageable(this.#name, family.main);
+    // Side by side, so that the look at the package managers adds no time to a failover.
+    const [family, installers] = await Promise.all([this.#prepare(deps), findInstallers(this.#access)]);
 
-    const dropIns = this.#dropInsOf(family);
-    const results: string[] = [];
-    for (const dropIn of dropIns) results.push(await writeDropIn(this.#access, dropIn));
-    if (results.includes("written")) await this.#reloadUnitFiles(deps);
-
-    await startFamily(deps, family);
+    // The new version of the package may have other parts.
+    const hasWaited = await awaitPackages(deps, family, installers);
+    await startFamily(deps, hasWaited ? await this.#prepare(deps) : family);
   }
 
   /**
@@ -297,6 +297,17 @@ export class SystemdUnit {
       dropInOf(this.#runtimeDirectory, idOf(main) || this.#name, "resource"),
       ...loaded.map((part) => dropInOf(this.#runtimeDirectory, idOf(part), "part")),
     ];
+  }
+
+  /** Reads the family, and gives it the drop-ins. */
+  async #prepare(deps: UnitDeps): Promise<Family> {
+    const family = await this.#family(deps);
+    requireManageable(this.#name, family.main);
+
+    const results: string[] = [];
+    for (const dropIn of this.#dropInsOf(family)) results.push(await writeDropIn(this.#access, dropIn));
+    if (results.includes("written")) await this.#reloadUnitFiles(deps);
+    return family;
   }
 
   async #reloadUnitFiles({ manager }: UnitDeps): Promise<void> {

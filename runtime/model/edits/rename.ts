@@ -108,9 +108,10 @@ function refusedRename(cib: Element, place: ResourcePlace, to: string): Refused 
 function keyedState(cib: Element, resource: Element, to: string): string | undefined {
   const from = idOf(resource);
   const parts = subtree(resource);
-  if (sharedRecord(cib, from) !== undefined)
+  // An empty record holds no state.
+  if (sharedRecord(cib, from))
     return `Its agent keeps a shared record under this id (${recordProperty(from)}), without which it could use outdated data. Rename its group or clone instead.`;
-  if (sharedRecord(cib, to) !== undefined)
+  if (sharedRecord(cib, to))
     return `It would inherit the shared record of a deleted resource (${recordProperty(to)}). Choose another name.`;
   if (remoteNodes(cib).get(from)?.kind === "remote")
     return "Its id is the name of a remote node. Remove the node, and add it under the new name.";

@@ -36,7 +36,7 @@ import type { Watched, Watches } from "./watches.ts";
 export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
   /** Invokes the resource's script or system service. Rejects with AgentError if it cannot run here. */
-  run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome>;
+  run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<Attempt>;
   /** Hands a service back to the system. `parameters`: those of its start. */
   release?(resource: AgentCall["resource"], parameters: AgentCall["parameters"], signal: AbortSignal): Promise<void>;
   /** What the resource's script has printed last, while it runs. */
@@ -256,8 +256,8 @@ export class AgentCalls {
   async #runScript(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal) {
     const { resource } = invocation.call;
     const scripts = this.#scriptsFor(resource);
-    const outcome = await scripts.run(invocation, resolved, signal);
-    return { outcome, listWatches: async () => scripts.watchesOf(resource) };
+    const attempt = await scripts.run(invocation, resolved, signal);
+    return { ...attempt, listWatches: async () => scripts.watchesOf(resource) };
   }
 
   /**

@@ -1,7 +1,7 @@
 // Runs resource agents through an `AgentClass`: one program per invocation, whose exit code is the result.
 
 import { AgentError } from "../../../sdk/errors.ts";
-import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
+import type { PreflightResult, ResourceReport, RunResult, SharedRecord } from "../../../sdk/mod.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -11,8 +11,8 @@ import { oneLine, plainText } from "../../model/one-line.ts";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import { isDistinctive, isPasswordName, secretsInParameter } from "../../model/secrets.ts";
 import { type CommandResult, type RunContext, runCommand } from "../../os/programs/run.ts";
-import type { AgentCall, AgentOutcome, ParameterNotes } from "../../services/calls.ts";
-import type { Invocation } from "../../services/start-records/invocation.ts";
+import { type AgentCall, type ParameterNotes, UNRECORDED_MONITOR } from "../../services/calls.ts";
+import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 import { agentName } from "../../services/start-records/records.ts";
 import type { ScriptRunner } from "../calls/agents.ts";
 import type { InstanceDeps } from "../calls/instance.ts";
@@ -37,6 +37,8 @@ export interface Procedure {
 export interface ScriptResult {
   readonly code: number;
   readonly reason: string;
+  /** What a procedure's monitor has found besides the state. */
+  readonly report?: Pick<ResourceReport, "degraded" | "detail">;
 }
 
 /** Runs a program within the call's deadline. Resolves whatever its exit code is. */
@@ -57,6 +59,7 @@ export interface AgentClass {
     run: RunProgram,
     warn: (text: string) => void,
     configured?: Invocation["configured"],
+    record?: SharedRecord,
   ): Promise<ScriptCommand | Procedure>;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
@@ -81,13 +84,15 @@ const KEPT_ERROR_BYTES = 16_384;
 /** Monitor results of a healthy or cleanly stopped service. */
 const IS_STATE = new Set<number>([OCF.ok, OCF.notRunning, OCF.promoted, OCF.degraded, OCF.degradedPromoted]);
 
+type ScriptDeps = Pick<InstanceDeps, "childEnvironment" | "log" | "cluster" | "replaceRecord">;
+
 export class ScriptAgents implements ScriptRunner {
   readonly #classes: ReadonlyMap<string, AgentClass>;
-  readonly #deps: Pick<InstanceDeps, "childEnvironment" | "log">;
+  readonly #deps: ScriptDeps;
   /** By resource: describes the script that is running. */
   readonly #running = new Map<string, () => string | undefined>();
 
-  constructor(classes: Readonly<Record<string, AgentClass>>, deps: Pick<InstanceDeps, "childEnvironment" | "log">) {
+  constructor(classes: Readonly<Record<string, AgentClass>>, deps: ScriptDeps) {
     this.#classes = new Map(Object.entries(classes));
     this.#deps = deps;
   }
@@ -104,7 +109,7 @@ export class ScriptAgents implements ScriptRunner {
     return this.#running.get(resource)?.();
   }
 
-  async run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome> {
+  async run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<Attempt> {
     const { given: parameters, secrets } = resolved;
     const call = { ...invocation.call, parameters };
     const { resource, verb } = call;
@@ -112,7 +117,7 @@ export class ScriptAgents implements ScriptRunner {
     const agentClass = this.#classes.get(resource.class);
     assert(agentClass !== undefined, `a call of ${plugin}, which no class serves`);
     // A script has no way to object to a planned change.
-    if (verb === "veto") return { outcome: "done" };
+    if (verb === "veto") return { outcome: { outcome: "done" } };
     if (verb === "action") throw new AgentError("unimplemented", `${plugin} has no operator actions.`);
 
     const { childEnvironment } = this.#deps;
@@ -120,14 +125,15 @@ export class ScriptAgents implements ScriptRunner {
     const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isMonitor };
     const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
     const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
-    const command = await agentClass.command(call, run, warn, invocation.configured);
+    const command = await agentClass.command(call, run, warn, invocation.configured, this.#recordOf(call));
 
     signal.throwIfAborted();
     // Writes the start record, if this call needs one. A script has no permissions to record.
     invocation.begin({ permissions: {} });
     if ("perform" in command) {
-      const { code, reason } = await command.perform(signal);
-      return { outcome: "exit", code, reason: oneLine(redact(reason, secrets), MAX_EXPLANATION_CHARACTERS) };
+      const { code, reason, report } = await command.perform(signal);
+      const explanation = oneLine(redact(reason, secrets), MAX_EXPLANATION_CHARACTERS);
+      return { outcome: { outcome: "exit", code, reason: explanation }, ...given({ report }) };
     }
 
     const { path, notes } = command;
@@ -138,17 +144,13 @@ export class ScriptAgents implements ScriptRunner {
       this.#log(call, result, result.code, hidden);
       const quote = quotedOutput(redact(result.stderr.slice(-KEPT_ERROR_BYTES), hidden));
       const reason = plainText(`${path} was killed by ${result.signal ?? "a signal"} at "${verb}"${quote}.`);
-      return { outcome: "unknown", reason, ...given({ notes }) };
+      return { outcome: { outcome: "unknown", reason, ...given({ notes }) } };
     }
 
     const { code, reason } = command.interpret(result);
     this.#log(call, result, code, hidden);
-    return {
-      outcome: "exit",
-      code,
-      reason: oneLine(redact(reason, hidden), MAX_REASON_CHARACTERS),
-      ...given({ notes }),
-    };
+    const shown = oneLine(redact(reason, hidden), MAX_REASON_CHARACTERS);
+    return { outcome: { outcome: "exit", code, reason: shown, ...given({ notes }) } };
   }
 
   async release(
@@ -188,6 +190,15 @@ export class ScriptAgents implements ScriptRunner {
         redact: (text, notes) => redact(text, [...secrets, ...secretValues(parameters, notes)]),
       },
     );
+  }
+
+  /** The resource's shared record. A monitor that must leave no trace cannot write it. */
+  #recordOf({ resource: { id }, meta }: AgentCall): SharedRecord {
+    const { cluster, replaceRecord } = this.#deps;
+    return {
+      get: async () => await cluster?.record?.(id),
+      replace: async (expected, value) => !(UNRECORDED_MONITOR in meta) && (await replaceRecord?.(id, expected, value)) === true,
+    };
   }
 
   /** Runs the programs of a release or a stray check, which are not operations. */

@@ -8,6 +8,7 @@ import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import type { SystemdAccess, UnitCall } from "../../../sdk/systemd/access.ts";
 import { checkUnit } from "../../../sdk/systemd/properties.ts";
 import { SystemdUnit, watchedUnits } from "../../../sdk/systemd/unit.ts";
+import { given } from "../../kernel/objects.ts";
 import { unitOf } from "../../model/agent-names.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
@@ -53,7 +54,9 @@ function callOf(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): Unit
 async function monitor(unit: SystemdUnit, call: UnitCall): Promise<ScriptResult> {
   const state = await unit.state(call);
   if (state === "stopped") return { code: OCF.notRunning, reason: "" };
-  if (state === "running" || !("failed" in state)) return SUCCESS;
+  if (state === "running") return SUCCESS;
+  // As under Pacemaker, a restart by systemd is not reported.
+  if (!("failed" in state)) return state.unavailable === undefined ? { ...SUCCESS, report: state } : SUCCESS;
   return { code: state.hasEnded ? OCF.notRunning : OCF.genericError, reason: state.failed };
 }
 
@@ -69,19 +72,19 @@ function resultOfError(error: unknown): ScriptResult {
 export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths): Required<AgentClass> {
   const journalctl = async (args: readonly string[]) =>
     (await runTool([join(dirname(path), "journalctl"), ...args], { timeoutMs: JOURNAL_TIMEOUT_MS })).stdout;
-  const open = (type: string, run: RunProgram, warn: SystemdAccess["warn"] = () => undefined) => {
-    const access: SystemdAccess = { ...FILES, systemctl: (args) => run(path, args), journalctl, warn };
-    return new SystemdUnit(unitOf(type), access, runtimeDirectory);
+  const open = (type: string, run: RunProgram, ofCall: Partial<SystemdAccess> = {}) => {
+    const access: SystemdAccess = { ...FILES, systemctl: (args) => run(path, args), query: run, journalctl, warn() {} };
+    return new SystemdUnit(unitOf(type), { ...access, ...ofCall }, runtimeDirectory);
   };
 
   return {
-    async command(call, run, warn) {
+    async command(call, run, warn, _configured, jobRecord) {
       const verb = verbFor(call, { monitor: "monitor", start: "start", stop: "stop", reload: "reload" } as const);
       const { id, type } = call.resource;
       if (!existsSync(runtimeDirectory))
         throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
 
-      const unit = open(type, run, warn);
+      const unit = open(type, run, { warn, ...given({ jobRecord }) });
       return {
         perform(signal) {
           const unitCall = { ...callOf(signal, call.timeoutMs), placement: placementOf(call) };
