@@ -20,7 +20,7 @@ export interface UnitRelations {
 }
 
 /** Undefined unless the resource runs a systemd unit. */
-function unitOfResource(resource: ConfiguredResource, configuration: Configuration): string | undefined {
+export function unitOfResource(resource: ConfiguredResource, configuration: Configuration): string | undefined {
   const traits = traitsOf(agentOf(resource), configuration);
   const name = unitNameOf(resource.config.attributes, traits, readParameters(resource, configuration.input));
   return name && unitOf(name);

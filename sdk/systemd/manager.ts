@@ -31,11 +31,11 @@ function errorOutput({ stderr, stdout }: ShownUnit): string {
 }
 
 export class Manager {
-  readonly #access: SystemdAccess;
+  readonly #access: Pick<SystemdAccess, "systemctl">;
   readonly #call: UnitCall;
   #waitedMs = 0;
 
-  constructor(access: SystemdAccess, call: UnitCall) {
+  constructor(access: Pick<SystemdAccess, "systemctl">, call: UnitCall) {
     this.#access = access;
     this.#call = call;
   }

@@ -275,7 +275,8 @@ test("the package depends on what the bundled plugins run", { skip: requires({ d
       for (const line of [...run, ...daemon]) programs.add(line.split(" ")[0] ?? "");
     }
   // A program that is a parameter is the service itself.
-  const fixed = [...programs].filter((program) => !program.includes("{"));
+  // rpm is asked only while it is running.
+  const fixed = [...programs].filter((program) => !program.includes("{") && program !== "rpm");
   assert.ok(fixed.includes("arping"));
   const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));

@@ -56,6 +56,7 @@ export const AREAS = {
       "interop/mistyped-agents",
       "interop/systemd",
       "interop/systemd-units",
+      "interop/systemd-upkeep",
     ],
   },
   databases: {

@@ -15,7 +15,8 @@ import {
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { KINDS } from "../../model/plugin-kinds.ts";
-import { traitsOf, traitValues, unitNameOf } from "../../model/plugins/traits.ts";
+import { traitsOf, traitValues } from "../../model/plugins/traits.ts";
+import { unitOfResource } from "../../model/unit-dependencies.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -64,7 +65,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   };
 }
 
-/** The primitives in a resource whose output Systole keeps, and notices about output that is elsewhere. */
+/** The primitives in a resource whose output Systole can read, and notices about output that may be elsewhere. */
 export function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
   const configuration = configurationAt(cib, momentAt(epochMs, localZone));
   const kept: string[] = [];
@@ -78,7 +79,7 @@ export function sortPrimitives(cib: Element, resource: Element, epochMs: number)
 
   for (const primitive of primitivesOf(readResource(configuration, resource))) {
     const text = whereElse(primitive, configuration);
-    if (hasPlugin(primitive)) kept.push(primitive.id);
+    if (hasPlugin(primitive) || unitOfResource(primitive, configuration) !== undefined) kept.push(primitive.id);
     if (text !== undefined) notices.push({ code: "no-output", resource: primitive.id, text });
   }
   return { kept, notices };
@@ -91,14 +92,14 @@ function hasPlugin({ config }: ConfiguredResource): boolean {
 
 /** Tells where to find the output of a service that Systole does not capture. Undefined if it does capture it. */
 function whereElse(primitive: ConfiguredResource, configuration: Configuration): string | undefined {
-  const { id, config } = primitive;
+  const { id } = primitive;
   const agent = agentOf(primitive);
   const traits = traitsOf(agent, configuration);
   const parameters = readParameters(primitive, configuration.input);
 
-  const unit = unitNameOf(config.attributes, traits, parameters);
+  const unit = unitOfResource(primitive, configuration);
   if (unit !== undefined)
-    return `The output of "${id}" is in the journal of the node that ran it. Run there: journalctl -u ${unit}`;
+    return `No member has shown a journal of "${id}". If it has run on a remote node or an older release, run there: journalctl -u ${unit}`;
 
   const [container = id] = traitValues(traits, "containerParameter", parameters);
   if (traits.containerParameter !== undefined)

@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";
-import { AGENT_PAGE_SUFFIX, type AgentMark, agentMarkOf } from "../../model/plugins/agent-lines.ts";
+import { AGENT_PAGE_SUFFIX, type AgentMark, agentMarkOf, JOURNAL_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
 import { createController } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -121,7 +121,7 @@ function gapOf({ node, instance: resource, skippedBytes }: Batch["pages"][number
 
 function linesOf({ pages }: Batch): LogLine[] {
   return pages.flatMap(({ node, instance, lines }) => {
-    const resource = instance.replace(AGENT_PAGE_SUFFIX, "");
+    const resource = instance.replace(AGENT_PAGE_SUFFIX, "").replace(JOURNAL_PAGE_SUFFIX, "");
     return lines.map((text) => ({ node, resource, text, ...given({ agent: agentMarkOf(text) }) }));
   });
 }
@@ -136,13 +136,16 @@ async function begin(connection: Connection, id: string, options: LogOptions, is
   if (!Number.isInteger(lines) || lines < 0 || lines > OUTPUT_LIMITS.lines)
     throw new SystoleError("usage", `The number of lines must be a whole number from 0 to ${OUTPUT_LIMITS.lines}.`);
 
-  const sources = await findSources(connection, id, options.node);
-  const readers = sources.nodes.map((node) => new NodeReader(connection, node, sources, lines, signal));
+  const found = await findSources(connection, id, options.node);
+  const readers = found.nodes.map((node) => new NodeReader(connection, node, found, lines, signal));
   const tails = await Promise.all(readers.map((reader) => reader.tail(isFollowed)));
 
   // The output that was written last comes last.
   const pages = tails.flatMap((tail) => tail.pages).sort((a, b) => a.writtenEpochMs - b.writtenEpochMs);
   const problems = tails.flatMap((tail) => tail.notices);
+  // Where a journal is shown, the notice that says where to find it is needless.
+  const isShown = ({ resource }: LogNotice) => pages.some(({ instance }) => instance === `${resource}${JOURNAL_PAGE_SUFFIX}`);
+  const sources = { ...found, notices: found.notices.filter((notice) => !isShown(notice)) };
   if (pages.length === 0 && (!isFollowed || sources.unknown !== undefined)) throw noOutput(id, sources, problems);
 
   const waiting: LogNotice = { code: "no-output", text: `"${id}" has no output yet. Waiting for some.` };

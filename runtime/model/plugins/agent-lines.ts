@@ -20,6 +20,8 @@ const LINE = new RegExp(String.raw`${MARK}[^\n]*\n`, "g");
  * cannot collide with a resource id, which has no space.
  */
 export const AGENT_PAGE_SUFFIX = " (agent)";
+/** Likewise for a page of a unit's journal. */
+export const JOURNAL_PAGE_SUFFIX = " (journal)";
 
 /** Marks each line of the text. */
 export function formatAgentLines({ time, level }: AgentMark, text: string): string {

@@ -3,9 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { baseId, readPrimitive } from "../../model/cib/resources.ts";
+import { unitOfResource } from "../../model/unit-dependencies.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import { AGENT_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
+import { AGENT_PAGE_SUFFIX, JOURNAL_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
 import { epochMs } from "../../os/clock.ts";
 import { poll } from "../../os/poll.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -18,6 +21,8 @@ import type { ConfiguredNode } from "../config/config.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
 const POLL_MS = 200;
+/** Each look at a journal starts programs. */
+const JOURNAL_POLL_MS = 1_000;
 
 type Query = RpcParams<"output">["query"];
 type Outputs = RpcResult<"output">["outputs"];
@@ -37,15 +42,30 @@ export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcRe
   if (!(await poll(isEstablished, { intervalMs: POLL_MS, timeoutMs: OUTPUT_LIMITS.waitMs }))) return { outputs: [] };
 
   const untilMs = performance.now() + (query.waitMs ?? 0);
+  const units = unitsOf(query, deps);
+  const pollMs = units.size === 0 ? POLL_MS : JOURNAL_POLL_MS;
   for (;;) {
-    const outputs = await readOutputs(query, deps);
+    const outputs = await readOutputs(query, units, deps);
     const hasNews = outputs.some((output) => "lines" in output && (output.lines.length > 0 || output.skippedBytes > 0));
-    if (hasNews || performance.now() + POLL_MS > untilMs) return { outputs };
-    await sleep(POLL_MS, undefined, { ref: false });
+    if (hasNews || performance.now() + pollMs > untilMs) return { outputs };
+    await sleep(pollMs, undefined, { ref: false });
   }
 }
 
-async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, redact }: OutputDeps): Promise<Outputs> {
+/** The systemd unit of each requested resource that has one. A remote node knows of none, because it has no CIB. */
+function unitsOf({ resources }: Query, { cib }: OutputDeps): ReadonlyMap<string, string> {
+  const configuration = configurationAt(cib(), momentAt(epochMs(), localZone));
+  return new Map(
+    resources.flatMap((id) => {
+      const resource = readPrimitive(configuration, baseId(id));
+      const unit = resource && unitOfResource(resource, configuration);
+      return unit ? [[id, unit] as const] : [];
+    }),
+  );
+}
+
+async function readOutputs(query: Query, units: ReadonlyMap<string, string>, deps: OutputDeps): Promise<Outputs> {
+  const { plugins: { output }, nodeName, cib, redact } = deps;
   const places = resourcePlaces(cib());
   const instancesOf = async (id: string): Promise<string[]> => {
     const mayBeCloned = places.get(id)?.parents.some(({ name }) => name !== "group") ?? true;
@@ -64,13 +84,16 @@ async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, r
       redact,
     };
     const agentPage = `${instance}${AGENT_PAGE_SUFFIX}`.slice(-CIB_LIMITS.idCharacters);
-    const [page, ofAgent] = await Promise.all([
+    const journalPage = `${instance}${JOURNAL_PAGE_SUFFIX}`.slice(-CIB_LIMITS.idCharacters);
+    const unit = units.get(instance);
+    const [page, ofAgent, journal] = await Promise.all([
       output.read(instance, request),
       // The agent's lines get a page of their own once the service writes to a log file. Before the first start they
       // were on the instance's page, so a client that follows the output continues from that cursor.
       output.readAgentLines(instance, { ...request, cursor: cursorOf(agentPage) ?? request.cursor }),
+      unit === undefined ? undefined : output.readJournal(instance, unit, { ...request, cursor: cursorOf(journalPage) }),
     ]);
-    return [...(page ? [{ instance, ...page }] : []), ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : [])];
+    return [...(page ? [{ instance, ...page }] : []), ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : []), ...(journal ? [{ instance: journalPage, ...journal }] : [])];
   });
   return (await Promise.all(reading)).flat().slice(0, OUTPUT_LIMITS.instances);
 }

@@ -79,6 +79,8 @@ export interface DaemonOutput {
   read(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
   /** The lines of the agent, if `read` lacks them because the service writes to a `logFile`. */
   readAgentLines(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
+  /** The journal of the instance's systemd unit. Undefined if it has nothing of that unit. */
+  readJournal(instance: string, unit: string, request: PageRequest): Promise<OutputPage | undefined>;
   /** The numbered instances of a clone that have output here, such as `db:0`. */
   numberedInstances(resource: string): Promise<string[]>;
 }
@@ -278,6 +280,7 @@ function outputOf(deps: DaemonDeps): DaemonOutput {
       const page = await readPage(instance, managedLogFile(deps.outputFolder, instance), request);
       return page && "lines" in page ? { ...page, lines: page.lines.filter(agentMarkOf) } : page;
     },
+    readJournal: async (...args) => (await import("./journal-reader.ts")).readJournal(...args),
     numberedInstances: (resource) => numberedInstances(deps.outputFolder, resource),
   };
 }

@@ -22,10 +22,10 @@ const LAST_OUTPUT_CHARACTERS = 16_384;
 /** How far a reader can look back, or fall behind. */
 const WINDOW_BYTES = 1024 * 1024;
 /** The size of a page, which is redacted in one go. A longer line is divided. */
-const PAGE_BYTES = 32 * 1024;
+export const PAGE_BYTES = 32 * 1024;
 const PAGE_LINES = 1_000;
 /** The timeout for reading a page. It leaves time for the file helper process to start. */
-const PAGE_TIMEOUT_MS = 3_000;
+export const PAGE_TIMEOUT_MS = 3_000;
 const NEWLINE = 0x0a;
 
 /** Where a reader continues. */
@@ -145,7 +145,8 @@ async function rawPage(log: OpenLog, { lines, cursor, holdsPartialLine }: PageRe
   };
 }
 
-async function shownLines(text: string, instance: string, request: PageRequest): Promise<string[]> {
+/** Splits a text into lines, redacts them, and removes their control characters. */
+export async function shownLines(text: string, instance: string, request: PageRequest): Promise<string[]> {
   if (text === "") return [];
   const { secrets } = await resolveSecrets(request.parameters(), undefined, instance);
 

@@ -12,7 +12,7 @@ test("output is read only once the node has the CIB of its view", async () => {
   await awaitOutput(
     { resources: ["app"], lines: 1, cursors: [] },
     {
-      plugins: { output: { read, readAgentLines: read, numberedInstances: async () => [] } },
+      plugins: { output: { read, readAgentLines: read, readJournal: read, numberedInstances: async () => [] } },
       nodeName: "n1",
       cib: () => element("cib"),
       redact: (text) => text,

@@ -133,7 +133,7 @@ test("the output of a unit or a container is elsewhere", () => {
   };
 
   assert.equal(notice({}), "");
-  assert.match(notice({ unitParameter: "target" }), /journalctl -u shop$/);
+  assert.match(notice({ unitParameter: "target" }), /journalctl -u shop\.service$/);
   assert.match(notice({ containerParameter: "target" }), /podman logs shop$/);
 });
 
