@@ -33,7 +33,9 @@ export interface JobMemory {
 
 /** The service that a timer starts. Undefined for any other unit. */
 export function jobOf(unit: ShownUnit): string | undefined {
-  return idOf(unit).endsWith(".timer") ? listProperty(unit, "Triggers").find((name) => name.endsWith(".service")) : undefined;
+  return idOf(unit).endsWith(".timer")
+    ? listProperty(unit, "Triggers").find((name) => name.endsWith(".service"))
+    : undefined;
 }
 
 /** Undefined while the job runs, and if it was skipped or interrupted. */
@@ -77,7 +79,11 @@ async function reconcile({ access }: UnitDeps, job: string, memory: JobMemory): 
 }
 
 /** The report of an active timer. Its job never fails it. */
-export async function reportJob(deps: UnitDeps, timer: ShownUnit, memory: JobMemory): Promise<ResourceReport | undefined> {
+export async function reportJob(
+  deps: UnitDeps,
+  timer: ShownUnit,
+  memory: JobMemory,
+): Promise<ResourceReport | undefined> {
   const { access, call } = deps;
   const name = jobOf(timer);
   if (name === undefined) return undefined;
@@ -87,7 +93,8 @@ export async function reportJob(deps: UnitDeps, timer: ShownUnit, memory: JobMem
 
   // The same run cannot turn into a success.
   const run = endedRun(job, timer);
-  if (run !== undefined && (run.failure !== undefined || run.invocation !== memory.lastRun?.invocation)) memory.lastRun = run;
+  if (run !== undefined && (run.failure !== undefined || run.invocation !== memory.lastRun?.invocation))
+    memory.lastRun = run;
 
   // Without quorum the record cannot be written, and the next monitor tries again.
   const recorded = await Promise.race([

@@ -61,7 +61,8 @@ export async function findInstallers(access: SystemdAccess): Promise<Installer[]
   const held = [...locks.matchAll(/^\d+: \w+ +ADVISORY +WRITE +(-?\d+) \w+:\w+:(\d+) /gm)];
   const files = inodes.split("\n");
   return (["dpkg", "rpm"] as const).flatMap((tool) => {
-    const [, pid] = held.find(([, , inode]) => LOCK_FILES[tool].some((path) => files.includes(`${inode}:${path}`))) ?? [];
+    const [, pid] =
+      held.find(([, , inode]) => LOCK_FILES[tool].some((path) => files.includes(`${inode}:${path}`))) ?? [];
     return pid === undefined ? [] : [{ tool, pid }];
   });
 }
@@ -119,7 +120,10 @@ async function rpmInstalls(access: SystemdAccess, paths: UnitPaths, pid: string)
       ([, name, time]) => ({ name, epochSeconds: Number(time) }),
     );
 
-  const files = matchesOf(await outputOf(access, "find", "-L", `/proc/${pid}/fd`, "-maxdepth", "1", "-type", "f"), /(.+)/g);
+  const files = matchesOf(
+    await outputOf(access, "find", "-L", `/proc/${pid}/fd`, "-maxdepth", "1", "-type", "f"),
+    /(.+)/g,
+  );
   const open = await query("--nomanifest", "--package", "--", ...files);
   const owners = await query("--file", "--", ...paths.definitions, ...paths.programs);
 
@@ -143,13 +147,21 @@ async function describeInstallation(access: SystemdAccess, family: Family, insta
  * Waits until no package of the unit is being installed, or the package has started the unit itself. Resolves with
  * whether it has waited. Rejects when half of the operation's time has passed.
  */
-export async function awaitPackages(deps: UnitDeps, family: Family, installers: readonly Installer[]): Promise<boolean> {
+export async function awaitPackages(
+  deps: UnitDeps,
+  family: Family,
+  installers: readonly Installer[],
+): Promise<boolean> {
   const { access, call, manager } = deps;
   const unit = idOf(family.main);
   const reserveMs = call.remainingMs() * (1 - WAIT_SHARE);
 
   for (let hasWaited = false; ; hasWaited = true) {
-    const installation = await describeInstallation(access, family, hasWaited ? await findInstallers(access) : installers);
+    const installation = await describeInstallation(
+      access,
+      family,
+      hasWaited ? await findInstallers(access) : installers,
+    );
     if (installation === undefined || phaseOf(await manager.readUnit(unit)) === "up") return hasWaited;
     if (call.remainingMs() < reserveMs)
       throw new AgentError("generic", `${unit} was not started, because ${installation}. Let the installation finish.`);

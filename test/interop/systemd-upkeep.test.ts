@@ -56,7 +56,9 @@ async function startSite(t: TestContext, units: Readonly<Record<string, string>>
 for (const [kind, agent] of Object.entries(AGENTS)) {
   for (const [tool, { setUp, build, install }] of Object.entries(MANAGERS))
     test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, { skip }, async (t) => {
-      const { cluster, sh, machine } = await startSite(t, { "app.service": "[Service]\nExecStart=/run/bin/app infinity\n" });
+      const { cluster, sh, machine } = await startSite(t, {
+        "app.service": "[Service]\nExecStart=/run/bin/app infinity\n",
+      });
       await sh(`${setUp}\n${build("app")}\n${build("other")}\n${install} /run/app.pkg`);
       await sh(`systole resource create app ${agent("app.service")} --monitor 1s --wait`);
 
@@ -72,7 +74,7 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
       const finish = () => sh("touch /run/go; while systemctl is-active --quiet install; do sleep 0.1; done");
       const starts = (since: number) => cluster.event("app starts", since, { code: "start-done", resource: "app" });
       const waits = (count: number) =>
-        eventually(() => cluster.node("n1").log().split(`${tool} is installing app`).length > count, "the start waits");
+        eventually(() => machine.log(10_000).split(`${tool} is installing app`).length > count, "the start waits");
 
       await starts(await begin("other", "pre"));
       await finish();
@@ -99,13 +101,17 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
       await starts(late);
     });
 
-  test(`${kind}: a timer is degraded from a failure of its job until a success, wherever it runs`, { skip }, async (t) => {
+  test(`${kind}: a timer is degraded from a failure of its job until a success, wherever it runs`, {
+    skip,
+  }, async (t) => {
     const job = "[Service]\nType=oneshot\nExecStart=/bin/sh /run/job\n";
     const { cluster, sh } = await startSite(t, { "job.service": job, "job.timer": "[Timer]\nOnActiveSec=1h\n" }, 2);
     const status = () => sh("systole status --json || true");
     const shows = (detail: RegExp) => eventually(async () => detail.test(await status()), `the status shows ${detail}`);
     const run = (text: string, node: string) => sh(`echo '${text}' >/run/job; systemctl start --no-block job`, node);
-    await sh(`systole resource create job ${agent("job.timer")} --monitor 1s --wait; systole resource move job n1 --yes`);
+    await sh(
+      `systole resource create job ${agent("job.timer")} --monitor 1s --wait; systole resource move job n1 --yes`,
+    );
 
     await run("exit 0", "n1");
     await shows(/last run succeeded/);
@@ -125,7 +131,10 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
 
     await sh("systole resource move job n1 --yes --wait");
     await shows(/no run on this node/);
-    assert.deepEqual(cluster.watch.events.filter(({ code }) => /-failed$/.test(code)), []);
+    assert.deepEqual(
+      cluster.watch.events.filter(({ code }) => /-failed$/.test(code)),
+      [],
+    );
     await sh("systole resource stop job --wait; systole resource rename job report");
   });
 
@@ -142,12 +151,18 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
     await sh("echo my-shop-password | systole secret set shop");
     await sh(`systole resource create job ${agent("job.timer")} --wait`);
     await sh("echo 'seq -f line-%g 2000; echo login my-shop-password' >/run/job; systemctl start other job");
-    await eventually(async () => (await sh("systole resource logs job || true")).includes("login"), "the job has logged");
+    await eventually(
+      async () => (await sh("systole resource logs job || true")).includes("login"),
+      "the job has logged",
+    );
 
     const all = await sh("systole resource logs job --lines 5000");
     assert.doesNotMatch(all, /my-shop-password|stranger|journalctl/);
     const numbers = [...all.matchAll(/line-(\d+)/g)].map(([, number]) => Number(number));
-    assert.deepEqual(numbers, Array.from({ length: 2_000 }, (_, index) => index + 1));
+    assert.deepEqual(
+      numbers,
+      Array.from({ length: 2_000 }, (_, index) => index + 1),
+    );
     assert.doesNotMatch(await sh("systole resource logs job --lines 10"), /line-1990/);
 
     await sh("echo 'echo later' >/run/job; systole resource logs job -f --lines 0 >/run/followed 2>&1 </dev/null &");

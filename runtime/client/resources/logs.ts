@@ -3,7 +3,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";
-import { AGENT_PAGE_SUFFIX, type AgentMark, agentMarkOf, JOURNAL_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
+import {
+  AGENT_PAGE_SUFFIX,
+  type AgentMark,
+  agentMarkOf,
+  JOURNAL_PAGE_SUFFIX,
+} from "../../model/plugins/agent-lines.ts";
 import { createController } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -144,7 +149,8 @@ async function begin(connection: Connection, id: string, options: LogOptions, is
   const pages = tails.flatMap((tail) => tail.pages).sort((a, b) => a.writtenEpochMs - b.writtenEpochMs);
   const problems = tails.flatMap((tail) => tail.notices);
   // Where a journal is shown, the notice that says where to find it is needless.
-  const isShown = ({ resource }: LogNotice) => pages.some(({ instance }) => instance === `${resource}${JOURNAL_PAGE_SUFFIX}`);
+  const isShown = ({ resource }: LogNotice) =>
+    pages.some(({ instance }) => instance === `${resource}${JOURNAL_PAGE_SUFFIX}`);
   const sources = { ...found, notices: found.notices.filter((notice) => !isShown(notice)) };
   if (pages.length === 0 && (!isFollowed || sources.unknown !== undefined)) throw noOutput(id, sources, problems);
 

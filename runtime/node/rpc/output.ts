@@ -4,11 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { baseId, readPrimitive } from "../../model/cib/resources.ts";
-import { unitOfResource } from "../../model/unit-dependencies.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { baseId, readPrimitive } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { AGENT_PAGE_SUFFIX, JOURNAL_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
+import { unitOfResource } from "../../model/unit-dependencies.ts";
 import { epochMs } from "../../os/clock.ts";
 import { poll } from "../../os/poll.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -65,7 +65,12 @@ function unitsOf({ resources }: Query, { cib }: OutputDeps): ReadonlyMap<string,
 }
 
 async function readOutputs(query: Query, units: ReadonlyMap<string, string>, deps: OutputDeps): Promise<Outputs> {
-  const { plugins: { output }, nodeName, cib, redact } = deps;
+  const {
+    plugins: { output },
+    nodeName,
+    cib,
+    redact,
+  } = deps;
   const places = resourcePlaces(cib());
   const instancesOf = async (id: string): Promise<string[]> => {
     const mayBeCloned = places.get(id)?.parents.some(({ name }) => name !== "group") ?? true;
@@ -91,9 +96,15 @@ async function readOutputs(query: Query, units: ReadonlyMap<string, string>, dep
       // The agent's lines get a page of their own once the service writes to a log file. Before the first start they
       // were on the instance's page, so a client that follows the output continues from that cursor.
       output.readAgentLines(instance, { ...request, cursor: cursorOf(agentPage) ?? request.cursor }),
-      unit === undefined ? undefined : output.readJournal(instance, unit, { ...request, cursor: cursorOf(journalPage) }),
+      unit === undefined
+        ? undefined
+        : output.readJournal(instance, unit, { ...request, cursor: cursorOf(journalPage) }),
     ]);
-    return [...(page ? [{ instance, ...page }] : []), ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : []), ...(journal ? [{ instance: journalPage, ...journal }] : [])];
+    return [
+      ...(page ? [{ instance, ...page }] : []),
+      ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : []),
+      ...(journal ? [{ instance: journalPage, ...journal }] : []),
+    ];
   });
   return (await Promise.all(reading)).flat().slice(0, OUTPUT_LIMITS.instances);
 }

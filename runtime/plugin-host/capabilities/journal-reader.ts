@@ -54,7 +54,12 @@ function parseEntry(line: string): Entry | undefined {
 
   const source = `${typeof name === "string" ? name : ""}${typeof pid === "string" ? `[${pid}]` : ""}`;
   const prefix = `${new Date(epochMicroseconds / 1_000).toISOString()} ${source}: `;
-  return { epochMicroseconds, text: messageOf(message).trimEnd().replace(/^/gm, () => prefix) };
+  return {
+    epochMicroseconds,
+    text: messageOf(message)
+      .trimEnd()
+      .replace(/^/gm, () => prefix),
+  };
 }
 
 /** Ends journalctl once a page is full. Entries of the same time stay on one page, because they have one position. */
@@ -106,10 +111,16 @@ async function readPage(instance: string, unit: string, request: PageRequest, si
 }
 
 /** Undefined if this node's journal has nothing of the unit. */
-export async function readJournal(instance: string, unit: string, request: PageRequest): Promise<OutputPage | undefined> {
+export async function readJournal(
+  instance: string,
+  unit: string,
+  request: PageRequest,
+): Promise<OutputPage | undefined> {
   if (ownFacts(SYSTEM_PATHS.runtimeDirectory) === undefined) return undefined;
 
   return await withDeadline(PAGE_TIMEOUT_MS, (signal) => readPage(instance, unit, request, signal)).catch(
-    (error: unknown) => ({ problem: oneLine(request.redact(`The journal of ${unit} cannot be read: ${errorText(error)}`)) }),
+    (error: unknown) => ({
+      problem: oneLine(request.redact(`The journal of ${unit} cannot be read: ${errorText(error)}`)),
+    }),
   );
 }

@@ -197,7 +197,8 @@ export class ScriptAgents implements ScriptRunner {
     const { cluster, replaceRecord } = this.#deps;
     return {
       get: async () => await cluster?.record?.(id),
-      replace: async (expected, value) => !(UNRECORDED_MONITOR in meta) && (await replaceRecord?.(id, expected, value)) === true,
+      replace: async (expected, value) =>
+        !(UNRECORDED_MONITOR in meta) && (await replaceRecord?.(id, expected, value)) === true,
     };
   }
 
