@@ -115,7 +115,7 @@ async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSig
   const resolved = await resolveSecrets(parameters, resource.id, resource.id, deps.instances.readSecret);
   const probe = { id: 0, verb: "monitor", resource, parameters, meta, intervalMs: 0, timeoutMs: TIMEOUT_MS } as const;
   const invocation = { call: probe, permissions: {}, secrets: {}, isLenient: false, begin() {} };
-  const outcome = await deps.scripts.run(invocation, resolved, signal);
+  const { outcome } = await deps.scripts.run(invocation, resolved, signal);
   if (outcome.outcome !== "exit") return UNKNOWN;
 
   // A failed monitor proves no copy: a script also fails for a stale pid file.
