@@ -79,6 +79,7 @@ const permissions = {
     "dpkg-query --search -- ...",
     "dpkg-query --show --showformat=* -- ...",
     "find -L /proc/*/fd -maxdepth 1 -type f",
+    "rpm --query --nosignature --nodigest --queryformat=* -- *",
     "rpm --query --nosignature --nodigest --queryformat=* --file -- ...",
     "rpm --query --nosignature --nodigest --queryformat=* --nomanifest --package -- ...",
   ],

@@ -29,8 +29,10 @@ export interface Installer {
   readonly pid: string;
 }
 
-/** The paths of a unit and its parts, as packages may list them. */
-interface UnitPaths {
+/** What ties a unit and its parts to packages. */
+interface UnitFacts {
+  /** Such as `app` for `app@1.service`. A package of this name counts even if it lists none of the files. */
+  readonly name: string;
   readonly definitions: readonly string[];
   /** The programs, and the paths among their arguments, such as a script. */
   readonly programs: readonly string[];
@@ -73,11 +75,12 @@ function withAliases(paths: readonly string[]): string[] {
   return [...new Set(short.flatMap((path) => (/^\/(s?bin|lib\w*)\//.test(path) ? [path, `/usr${path}`] : [path])))];
 }
 
-async function pathsOf(access: SystemdAccess, family: Family): Promise<UnitPaths> {
+async function factsOf(access: SystemdAccess, family: Family): Promise<UnitFacts> {
   const names = membersOf(family).map(idOf);
   const { stdout } = await access.systemctl(["show", "--property=FragmentPath,SourcePath,ExecStart", "--", ...names]);
   const commands = matchesOf(stdout, /^ExecStart=\{ path=(.*)$/gm).join(" ");
   return {
+    name: idOf(family.main).replace(/(@.*|\.\w+)$/, ""),
     definitions: withAliases(matchesOf(stdout, /^(?:Fragment|Source)Path=(\/.*)$/gm)),
     programs: withAliases(matchesOf(commands, /(?:^| )(\/[\w.@+/-]+)/g)),
   };
@@ -92,18 +95,21 @@ async function dpkgOwners(access: SystemdAccess, paths: readonly string[]): Prom
 }
 
 /**
- * An unfinished package that has one of the files, or that depends on the package of the unit's file. For example,
+ * An unfinished package of the unit, or one that depends on the package of the unit's file. For example,
  * postgresql-15 stops a unit of postgresql-common.
  */
-async function dpkgInstalls(access: SystemdAccess, { definitions, programs }: UnitPaths): Promise<string | undefined> {
+async function dpkgInstalls(access: SystemdAccess, unit: UnitFacts): Promise<string | undefined> {
   const show = (field: string, names: readonly string[]) =>
     outputOf(access, "dpkg-query", "--show", `--showformat=\${Package} \${${field}}\\n`, "--", ...names);
   const states = await show("db:Status-Status", []);
   const unfinished = matchesOf(states, /^(\S+) (?:half-installed|unpacked|half-configured)$/gm);
   if (unfinished.length === 0) return undefined;
 
-  const [ofUnit, ofPrograms] = await Promise.all([dpkgOwners(access, definitions), dpkgOwners(access, programs)]);
-  const owner = unfinished.find((name) => ofUnit.includes(name) || ofPrograms.includes(name));
+  const [ofUnit, ofPrograms] = await Promise.all([
+    dpkgOwners(access, unit.definitions),
+    dpkgOwners(access, unit.programs),
+  ]);
+  const owner = unfinished.find((name) => [unit.name, ...ofUnit, ...ofPrograms].includes(name));
   if (owner !== undefined) return owner;
 
   const relations = (await show("Depends", unfinished)).split("\n").map((line) => line.split(/[\s,|:]+/));
@@ -111,10 +117,10 @@ async function dpkgInstalls(access: SystemdAccess, { definitions, programs }: Un
 }
 
 /**
- * A package that has one of the files, and is in the running transaction. rpm records no state for that. But it keeps a
+ * A package of the unit that is in the running transaction. rpm records no state for that. But it keeps a
  * package's file open from before %pre, and it has recorded the time of the transaction before it closes that file.
  */
-async function rpmInstalls(access: SystemdAccess, paths: UnitPaths, pid: string): Promise<string | undefined> {
+async function rpmInstalls(access: SystemdAccess, unit: UnitFacts, pid: string): Promise<string | undefined> {
   const query = async (...args: readonly string[]) =>
     [...(await outputOf(access, "rpm", ...RPM_QUERY, ...args)).matchAll(/^([\w.+-]+):(\S+)$/gm)].map(
       ([, name, time]) => ({ name, epochSeconds: Number(time) }),
@@ -125,7 +131,10 @@ async function rpmInstalls(access: SystemdAccess, paths: UnitPaths, pid: string)
     /(.+)/g,
   );
   const open = await query("--nomanifest", "--package", "--", ...files);
-  const owners = await query("--file", "--", ...paths.definitions, ...paths.programs);
+  const owners = [
+    ...(await query("--", unit.name)),
+    ...(await query("--file", "--", ...unit.definitions, ...unit.programs)),
+  ];
 
   const bootSeconds = Number(/^btime (\d+)/m.exec((await access.readText("/proc/stat")) ?? "")?.[1]);
   const sinceSeconds = Math.floor(bootSeconds + Number(await startTicksOf(access, pid)) / TICKS_PER_SECOND);
@@ -136,8 +145,8 @@ async function rpmInstalls(access: SystemdAccess, paths: UnitPaths, pid: string)
 /** Such as "dpkg is installing postfix". */
 async function describeInstallation(access: SystemdAccess, family: Family, installers: readonly Installer[]) {
   for (const { tool, pid } of installers) {
-    const paths = await pathsOf(access, family);
-    const name = tool === "dpkg" ? await dpkgInstalls(access, paths) : await rpmInstalls(access, paths, pid);
+    const unit = await factsOf(access, family);
+    const name = tool === "dpkg" ? await dpkgInstalls(access, unit) : await rpmInstalls(access, unit, pid);
     if (name !== undefined) return `${tool} is installing ${name}`;
   }
   return undefined;

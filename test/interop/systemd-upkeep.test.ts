@@ -57,9 +57,9 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
   for (const [tool, { setUp, build, install }] of Object.entries(MANAGERS))
     test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, { skip }, async (t) => {
       const { cluster, sh, machine } = await startSite(t, {
-        "app.service": "[Service]\nExecStart=/run/bin/app infinity\n",
+        "app.service": "[Service]\nExecStart=/run/bin/shop infinity\n",
       });
-      await sh(`${setUp}\n${build("app")}\n${build("other")}\n${install} /run/app.pkg`);
+      await sh(`${setUp}\n${build("shop")}\n${build("other")}\n${install} /run/shop.pkg`);
       await sh(`systole resource create app ${agent("app.service")} --monitor 1s --wait`);
 
       const holds = () => existsSync(machine.pathOf("/run/holds"));
@@ -74,27 +74,27 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
       const finish = () => sh("touch /run/go; while systemctl is-active --quiet install; do sleep 0.1; done");
       const starts = (since: number) => cluster.event("app starts", since, { code: "start-done", resource: "app" });
       const waits = (count: number) =>
-        eventually(() => machine.log(10_000).split(`${tool} is installing app`).length > count, "the start waits");
+        eventually(() => machine.log(10_000).split(`${tool} is installing shop`).length > count, "the start waits");
 
       await starts(await begin("other", "pre"));
       await finish();
 
-      const stopped = await begin("app", "pre");
+      const stopped = await begin("shop", "pre");
       await waits(1);
       await finish();
       await starts(stopped);
 
       // The package starts the unit itself.
-      const restarted = await begin("app", "post");
+      const restarted = await begin("shop", "post");
       await waits(2);
       await sh("systemctl start app");
       await starts(restarted);
       await finish();
 
       await sh('systole resource update app --op "start timeout=10s" --wait');
-      const late = await begin("app", "post");
+      const late = await begin("shop", "post");
       const { text } = await cluster.event("the start gives up", late, { code: "start-failed", resource: "app" });
-      assert.match(text, new RegExp(`${tool} is installing app`));
+      assert.match(text, new RegExp(`${tool} is installing shop`));
 
       // A crash leaves the package unfinished, and nothing at work.
       await sh("systemctl kill --signal=KILL install; systole resource cleanup app");
