@@ -18,12 +18,13 @@ const AGENTS = {
 
 /** A maintainer script, which runs what the test has put into /run/PHASE. */
 const script = (phase: string) => `[ ! -e /run/${phase} ] || sh /run/${phase}`;
+const tmpfs = (paths: string) => `for path in ${paths}; do mount -t tmpfs tmpfs $path || exit 1; done`;
 const HOLD = "touch /run/holds; until [ -e /run/go ]; do sleep 0.1; done; rm /run/holds /run/go";
 
 /** Shell commands that build /run/NAME.pkg, with the program /run/bin/NAME. Each database is private to the machine. */
 const MANAGERS = {
   dpkg: {
-    setUp: "mount -t tmpfs tmpfs /var/lib/dpkg; mount -t tmpfs tmpfs /var/log; mkdir /var/lib/dpkg/{info,updates}",
+    setUp: `${tmpfs("/var/lib/dpkg /var/log")}; mkdir /var/lib/dpkg/{info,updates}`,
     build: (name: string) => `mkdir -p /run/${name}/{DEBIAN,run/bin}; cd /run/${name}; cp /bin/sleep run/bin/${name}
       printf 'Package: ${name}\\nVersion: 1\\nArchitecture: all\\nMaintainer: nobody\\nDescription: test\\n' >DEBIAN/control
       printf '#!/bin/sh\\n${script("pre")}\\n' >DEBIAN/preinst; printf '#!/bin/sh\\n${script("post")}\\n' >DEBIAN/postinst
@@ -31,8 +32,9 @@ const MANAGERS = {
     install: "dpkg --install",
   },
   rpm: {
-    setUp: `mount -t tmpfs tmpfs /var/lib; mount -t tmpfs tmpfs /var/tmp; mount -t tmpfs tmpfs /etc/rpm
-      echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros`,
+    setUp: `${tmpfs("/var/lib /var/tmp /usr/lib/rpm/macros.d")}
+      echo '%_dbpath /var/lib/rpm' >/usr/lib/rpm/macros.d/macros.lab
+      [ "$(rpm --eval %_dbpath)" = /var/lib/rpm ] || exit 1`,
     build: (name: string) => `mkdir -p /run/${name}/run/bin; cp /bin/sleep /run/${name}/run/bin/${name}
       printf '%s\\n' 'Name: ${name}' 'Version: 1' 'Release: 1' 'Summary: test' 'License: none' %description %files \\
         /run/bin/${name} %pre '${script("pre")}' %posttrans '${script("post")}' >/run/spec
