@@ -9,7 +9,7 @@ import { Cluster } from "../lab/cluster.ts";
 import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
 
-const skip = requires(...SYSTEMD, { dpkg: "dpkg", rpm: "rpm", rpmbuild: "rpm" });
+const skip = requires(...SYSTEMD);
 
 const AGENTS = {
   class: (unit: string) => `systemd:${unit}`,
@@ -57,7 +57,7 @@ async function startSite(t: TestContext, units: Readonly<Record<string, string>>
 
 for (const [kind, agent] of Object.entries(AGENTS)) {
   for (const [tool, { setUp, build, install }] of Object.entries(MANAGERS))
-    test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, { skip }, async (t) => {
+    test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, { skip: requires(...SYSTEMD, { [tool]: tool }) }, async (t) => {
       const { cluster, sh, machine } = await startSite(t, {
         "app.service": "[Service]\nExecStart=/run/bin/shop infinity\n",
       });
