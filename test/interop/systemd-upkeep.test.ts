@@ -57,7 +57,9 @@ async function startSite(t: TestContext, units: Readonly<Record<string, string>>
 
 for (const [kind, agent] of Object.entries(AGENTS)) {
   for (const [tool, { setUp, build, install }] of Object.entries(MANAGERS))
-    test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, { skip: requires(...SYSTEMD, { [tool]: tool }) }, async (t) => {
+    test(`${kind}: a start waits while ${tool} installs the unit's package, and for no other`, {
+      skip: requires(...SYSTEMD, { [tool]: tool }),
+    }, async (t) => {
       const { cluster, sh, machine } = await startSite(t, {
         "app.service": "[Service]\nExecStart=/run/bin/shop infinity\n",
       });
