@@ -11,10 +11,10 @@ import { startTicksOf } from "./processes.ts";
 import { idOf } from "./properties.ts";
 import type { UnitDeps } from "./stop.ts";
 
-/** apt holds `lock-frontend` also between its runs of dpkg. Debian's rpm keeps its database in root's home. */
+/** apt holds `lock-frontend` also between its runs of dpkg. */
 const LOCK_FILES = {
   dpkg: ["/var/lib/dpkg/lock-frontend", "/var/lib/dpkg/lock"],
-  rpm: ["/var/lib/rpm/.rpm.lock", "/usr/lib/sysimage/rpm/.rpm.lock", "/root/.rpmdb/.rpm.lock"],
+  rpm: ["/var/lib/rpm/.rpm.lock", "/usr/lib/sysimage/rpm/.rpm.lock"],
 } as const;
 /** Share of the start's timeout for which it waits. The rest is left for the unit. */
 const WAIT_SHARE = 0.5;
