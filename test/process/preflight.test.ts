@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
 import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
+import { stopNode } from "../../runtime/client/nodes/stop.ts";
+import { createSession } from "../../runtime/client/session.ts";
 import { preflightOf } from "../../runtime/model/records/preflight.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
 import { eventually } from "../eventually.ts";
@@ -65,6 +67,21 @@ test("standbys report a missing program, and its repair", async (t) => {
   assert.deepEqual(
     cluster.watch.events.slice(since).filter(({ code }) => /^(transition|start|stop)/.test(code)),
     [],
+  );
+
+  // The last results are "ready", so only a new check finds this.
+  rmSync(program);
+  const planned = await runCommand(cluster, one, "standby", "n1", "--plan", "--json");
+  assert.ok(
+    JSON.parse(planned.out).problems.some(({ code }) => code === "preflight"),
+    planned.out,
+  );
+
+  const dangers: string[] = [];
+  await stopNode(createSession(client, "tester"), { onDanger: (lines) => void dangers.push(...lines) });
+  assert.ok(
+    dangers.some((line) => line.includes(program)),
+    dangers.join(),
   );
 });
 

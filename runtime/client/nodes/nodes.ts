@@ -26,20 +26,20 @@ export interface ModeOptions {
 
 /** Moves all resources off the node, by default the connected one. */
 export function standby(session: Session, node = session.hello.node, options: ModeOptions = {}): Change {
-  return vacating(session, node, beginMode("standby", node, options));
+  return new Change(session, { ...vacating(node, beginMode("standby", node, options)), rechecksTargets: true });
 }
 
 /** Like `standby` for the connected node, but keeps the lifetime of a standby that is in force. */
 export function drainNode(session: Session): Change {
   const { node } = session.hello;
-  return vacating(session, node, (cib) => standbyEdits(cib, node));
+  return new Change(
+    session,
+    vacating(node, (cib) => standbyEdits(cib, node)),
+  );
 }
 
-function vacating(session: Session, node: string, edit: ChangeSpec["edit"]): Change {
-  return new Change(session, {
-    edit,
-    goal: (cib) => ({ kind: "vacated", node: orThrow(findAnyNode(cib, node)).name }),
-  });
+function vacating(node: string, edit: ChangeSpec["edit"]): ChangeSpec {
+  return { edit, goal: (cib) => ({ kind: "vacated", node: orThrow(findAnyNode(cib, node)).name }) };
 }
 
 function beginMode(mode: Mode, node: string | undefined, { lifetime }: ModeOptions): ChangeSpec["edit"] {

@@ -1,6 +1,7 @@
 // Stops the connected node. Every check is best effort: a node that cannot report its state must still be stoppable.
 
 import { randomUUID } from "node:crypto";
+import { problemLine } from "../../advice/problem.ts";
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -14,6 +15,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { activeResources } from "../../services/controller/status/history.ts";
 import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.ts";
+import { unreadyTargets } from "../change/unready-targets.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
@@ -117,7 +119,12 @@ async function warnOfStop(
 
   const { node } = session.hello;
   const status = statusOfReport(report);
-  const dangers = [...awaitedFenceDangers(status, node), ...releasedFenceDangers(status, node)];
+  const unready = await unreadyTargets({ before: report.cib, after: withShutdown(report.cib, node) }).catch(() => []);
+  const dangers = [
+    ...awaitedFenceDangers(status, node),
+    ...releasedFenceDangers(status, node),
+    ...unready.map(problemLine),
+  ];
   if (dangers.length > 0) await onDanger(dangers);
   await warnOfDeparture(session, report, node, onDanger);
 }

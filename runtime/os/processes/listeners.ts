@@ -133,6 +133,14 @@ export async function portsAt(address: string) {
   });
 }
 
+/** The UDP sockets that are connected to this port, each with the address of its peer. */
+export async function connectedSockets(port: number): Promise<{ socket: string; peer: string }[]> {
+  const hexPort = port.toString(16).toUpperCase().padStart(4, "0");
+  const row = new RegExp(`^ *\\d+: \\S+ (\\w+):${hexPort} \\S+(?: +\\S+){5} +(\\d+)`, "gm");
+  const rows = [...(await readTables("udp")).matchAll(row)];
+  return rows.map(([, host = "", inode]) => ({ socket: `socket:[${inode}]`, peer: parseHost(host) }));
+}
+
 /** All sockets of the protocol that listen. */
 export async function listeningSockets(
   protocol: ListenAddress["protocol"] = "tcp",

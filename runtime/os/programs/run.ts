@@ -6,6 +6,7 @@ import { oneLine } from "../../model/one-line.ts";
 import { unlessAborted, withDeadline } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { visibleFacts } from "../files/resource-files.ts";
+import { noteProgram } from "../name-lookups.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
 import { operationTracking, type Tracking } from "../processes/operation-groups.ts";
 import { registerProgram } from "../processes/running-programs.ts";
@@ -110,6 +111,7 @@ export async function startChild(program: string, request: ChildRequest, context
     const start = isIndirect ? indirectStart(tracked, group) : { ...tracked, executable };
     const child = await (resource === undefined ? spawnChild(start) : spawnInTurn(start, signal));
     if (request.role === "program") trackProgram(child);
+    noteProgram(resource, child);
     if (mayChange && group === undefined) registerProgram(child);
     return child;
   } catch (cause) {

@@ -18,8 +18,9 @@ import type { FilesRequest } from "../../model/records/preflight/survey.ts";
 import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { capitalized } from "../../model/values/wording.ts";
-import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { LONGEST_TIMER_MS, resultWithin, unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { type LookupObserver, observeLookups } from "../../os/name-lookups.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
@@ -41,10 +42,10 @@ import { CheckCalls } from "./checks.ts";
 import { bindInstance, createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 import type { AgentSource } from "./plugin-agents.ts";
 
-/**
- * The default timeout, the same as for an operation. A check that takes longer gives "unknown", which harms nothing.
- */
+/** The default timeout, the same as for an operation. A check that takes longer gives "unknown". */
 const TIMEOUT_MS = 20_000;
+/** The time between the two looks for a hanging name lookup, and from the second to the deadline. */
+const LOOKUP_STEP_MS = 2_000;
 /** The most paths that a preflight reports for one resource, to bound the work. */
 const MAX_PATHS = 16;
 const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
@@ -96,6 +97,28 @@ async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): 
   return [...paths];
 }
 
+/**
+ * Settles like `check`, unless that times out in a name lookup. A start would hang there too, so the node is
+ * not ready. One look could meet a lookup that is merely under way, so there are two.
+ */
+async function unlessLookupHangs(
+  check: Promise<PreflightFinding>,
+  lookups: LookupObserver,
+  timeoutMs: number,
+): Promise<PreflightFinding> {
+  const stepMs = Math.min(LOOKUP_STEP_MS, timeoutMs / 4);
+  const endsMs = performance.now() + timeoutMs;
+  let wait: string | undefined;
+  for (const lookMs of [endsMs - 2 * stepMs, endsMs - stepMs]) {
+    const finding = await resultWithin(Math.min(Math.max(0, lookMs - performance.now()), LONGEST_TIMER_MS), check);
+    if (finding !== undefined) return finding;
+    wait = await lookups.describe();
+    if (wait === undefined) return await check;
+  }
+  const notReady = `Its check hangs in a name lookup: ${wait}. Repair DNS, or use addresses instead of names.`;
+  return await check.catch((): PreflightFinding => ({ result: { notReady, cause: "local" }, paths: [] }));
+}
+
 export class PreflightCalls {
   readonly #plugins: AgentSource;
   readonly #deps: InstanceDeps;
@@ -116,11 +139,16 @@ export class PreflightCalls {
       return { result, paths: await pathsOf(result, call) };
     };
 
+    const lookups = observeLookups(call.resource.id);
     try {
       const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
-      return await withDeadline(timeoutMs, (signal) => unlessAborted(find(signal), signal), closing);
+      const perform = (signal: AbortSignal) =>
+        unlessLookupHangs(unlessAborted(find(signal), signal), lookups, timeoutMs);
+      return await withDeadline(timeoutMs, perform, closing);
     } catch (error) {
       return { result: { unknown: `The preflight has no result: ${oneLine(errorText(error))}` }, paths: [] };
+    } finally {
+      lookups.close();
     }
   }
 

@@ -16,6 +16,8 @@ import { PluginError } from "../plugin-error.ts";
 
 /** The permissions of one instance. */
 export interface Grants {
+  /** The resource or device that has these grants. */
+  readonly resource?: string | undefined;
   /**
    * Returns if the request is granted. Otherwise throws PluginError: `permission-denied` with the manifest line that
    * would allow it, or `permission-withheld` if the operator withheld that line.
@@ -85,6 +87,7 @@ export function createGrants(
 
   return {
     plugin,
+    resource,
     checkKind(kind, example = "...") {
       if (permissions[kind] !== undefined) return;
       if (asked[kind] !== undefined)

@@ -8,6 +8,7 @@ import { AgentError, type Endpoint } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { concurrencyLimit } from "../../../os/concurrency.ts";
 import { unlessAborted } from "../../../os/deadline.ts";
+import { noteLookup } from "../../../os/name-lookups.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { CallGrants } from "./address-cache.ts";
 import { checkHostName, unresolved } from "./names.ts";
@@ -39,7 +40,7 @@ export function grantedDns(grants: CallGrants, scope: CallScope): Dns {
   const perform = async <Result>(name: string, work: () => Promise<Result>, cancel = (): void => undefined) => {
     const release = scope.add("queries", cancel);
     try {
-      return await unlessAborted(work(), signal);
+      return await unlessAborted(noteLookup(grants.resource, name, work()), signal);
     } catch (error) {
       scope.signal.throwIfAborted();
       throw error instanceof AgentError ? error : unresolved(name, error);

@@ -8,6 +8,7 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
 import { systemCode } from "../../../os/errors.ts";
+import { noteLookup } from "../../../os/name-lookups.ts";
 import type { Grants } from "../grants.ts";
 import { isOwnAddress } from "./own-address.ts";
 
@@ -122,7 +123,7 @@ export async function resolveGranted(
   const bare = host.replace(/^\[|\]$/g, "");
   if (isIP(bare) !== 0) return [withFamily(bare)];
 
-  const found = await addressesOf(bare, resolver);
+  const found = await noteLookup(grants.resource, bare, addressesOf(bare, resolver));
   const request = (address: string): GrantRequest => ({ kind: "net", address, port, protocol });
   const covered = await coveredAddresses(bare, found, grants, resolver);
   const granted = found.filter((address) => !covered.includes(address) && grants.allows(request(address)));
@@ -150,6 +151,7 @@ export function grantsForUrl(
     return requestFor(direct.href);
   };
   return {
+    resource: grants.resource,
     check: (request) => grants.check(asUrl(request)),
     allows: (request) => grants.allows(asUrl(request)),
     isParameterHost: (name) => grants.isParameterHost(name),

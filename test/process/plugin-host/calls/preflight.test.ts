@@ -6,6 +6,7 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import {
   chmodSync,
@@ -71,10 +72,27 @@ write(
   ),
 );
 
+write(
+  "asking.ts",
+  `import { Resolver } from "node:dns/promises";
+import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "asking", summary: "Asks a name server", parameters: Type.Object({ port: Type.Integer() }),
+  permissions: { net: ["127.0.0.1:{port}/udp", "127.0.0.1:{port}/tcp", "shop.example:80/tcp"] },
+  async monitor() { return "stopped"; }, async start() {}, async stop() {},
+  async preflight({ params }) {
+    const resolver = new Resolver({ timeout: 60_000 });
+    resolver.setServers(["127.0.0.1:" + params.port]);
+    await resolver.resolve4("shop.example");
+    return "ready";
+  },
+});`,
+);
+
 const host = createPluginHost({
   nodeName: "n1",
   stateDirectory: join(directory, "state"),
-  plugins: ["./told.ts", "./silent.ts"],
+  plugins: ["./told.ts", "./silent.ts", "./asking.ts"],
   pluginsBase: directory,
   agentFolders: [join(directory, "resource.d")],
   childEnvironment: {},
@@ -196,6 +214,35 @@ test("ip-address and filesystem: interface and device", { skip: requires({ ip: "
   assert.equal(await mount(write("disk", ""), { options: "loop" }), "ready");
   assert.equal(await mount("//server/share", { type: "cifs" }), "needs start");
   assert.equal(await mount("tmpfs", { type: "tmpfs", directory: "/proc" }), "file /proc");
+});
+
+/** These checks hang, and end at this timeout. It leaves time for their programs to start. */
+const HANGING = { timeoutMs: 8_000 };
+
+test("a check is not ready if its program hangs at a name server, and unknown if it hangs elsewhere", async () => {
+  const metadata =
+    '<resource-agent name="Asking"><actions><action name="validate-all" timeout="9s"/></actions></resource-agent>';
+  const script = `#!/bin/bash
+[ "$1" != meta-data ] || exec echo '${metadata}'
+cat </dev/udp/127.0.0.1/$OCF_RESKEY_port; :`;
+  write("resource.d/vendor/Asking", script, 0o755);
+
+  const { result } = await find("vendor:Asking", { port: "53" }, HANGING);
+  assert.equal(summary(result), "local", result.unknown);
+  assert.match(result.notReady, /\bcat\b.*127\.0\.0\.1/);
+  assert.equal(await check("vendor:Asking", { port: "54" }, { timeoutMs: 2_000 }), "unknown");
+});
+
+test("a check is not ready if it hangs in a lookup of the plugin", async (t) => {
+  const server = createSocket("udp4").bind(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+
+  // Invalid parameters end this first check, which starts the plugin.
+  await check("asking");
+  const { result } = await find("asking", { port: `${server.address().port}` }, HANGING);
+  assert.equal(summary(result), "local", result.unknown);
+  assert.match(result.notReady, /lookup.*shop\.example/);
 });
 
 /** Runs `perform` while a port is in use. Returns that port, which is free by then. */
