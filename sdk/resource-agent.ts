@@ -322,9 +322,10 @@ export interface ResourceAgentSpec<
    * parameters, the service keeps running and `status` shows the error. Otherwise it is recovered like any failure. So
    * validate the new configuration before you touch the service.
    *
-   * `systole resource reload` calls it too, with `isRequested`: the service has to reread its files.
+   * `systole resource reload` calls it too, with `isRequested`: the service has to reread its files. The command shows a
+   * text that the function resolves with, such as the settings that need a restart.
    */
-  reload?(ctx: Context<Static<Schema>, P>, cause?: { readonly isRequested: boolean }): Promise<void>;
+  reload?(ctx: Context<Static<Schema>, P>, cause?: { readonly isRequested: boolean }): Promise<void> | Promise<string>;
   /** Operator actions by name: lower case and hyphens. */
   readonly actions?: Readonly<Record<string, OperatorAction<Context<Static<Schema>, P>>>>;
   /** Called before and after instances of the clone change. A failure is ignored. */

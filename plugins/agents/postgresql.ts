@@ -32,6 +32,7 @@ import { preflight, restartCheck } from "./postgresql/preflight.ts";
 import { monitorPrimary, shutDown } from "./postgresql/primary.ts";
 import { promote, resume } from "./postgresql/promotion.ts";
 import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
+import { reread } from "./postgresql/reload.ts";
 import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
 import { exitError, hasWrittenControl } from "./postgresql/server.ts";
 import { HUNG, Unavailable } from "./postgresql/session.ts";
@@ -46,6 +47,7 @@ import { isFollowing } from "./postgresql/upstream.ts";
 import { vetoStop } from "./postgresql/vetoes/stop.ts";
 import { releaseSenders, vetoSwitchover } from "./postgresql/vetoes/switchover.ts";
 import { wasDiskHung } from "./shared/disks.ts";
+import { reloading } from "./shared/reload.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
@@ -351,6 +353,7 @@ export default defineResourceAgent({
   paths: withDefaults(paths),
   start: withDefaults(start),
   stop: withDefaults(stop, { mayGuess: true }),
+  reload: withDefaults(reloading(monitor, reread), { mayGuess: true }),
   promotion: {
     promote: withDefaults(promoteInstance),
     demote: withDefaults(demote, { mayGuess: true }),

@@ -25,6 +25,7 @@ import {
   undoManualPromotion,
 } from "./redis/primary.ts";
 import { reinit } from "./redis/reinit.ts";
+import { reread } from "./redis/reload.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./redis/replica.ts";
 import { DAY_MS, isAlive, type Reading, read, withServer, withServerBriefly } from "./redis/server.ts";
 import { withRepeatedShutdown } from "./redis/shutdown.ts";
@@ -33,6 +34,7 @@ import { vetoStop } from "./redis/stop-veto.ts";
 import { checkPort, stopStrayServer, strayCheck, strayServer } from "./redis/stray.ts";
 import { fullDiskProblem, type HungDisk, wasDiskHung } from "./shared/disks.ts";
 import { withKeptCopies } from "./shared/kept-copies.ts";
+import { reloading } from "./shared/reload.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff } from "./shared/replication/link-loss.ts";
 import { switchoverProblem } from "./shared/replication/measurement.ts";
@@ -255,6 +257,7 @@ export default defineResourceAgent({
     await stopStrayServer(ctx);
     await withdraw(ctx);
   }),
+  reload: withDefaults(reloading(monitor, reread)),
   promotion: {
     promote: withDefaults(async (ctx) => {
       if (!(await isAlive(ctx))) throw new AgentError("generic", "Not promoted: Redis does not run here.");

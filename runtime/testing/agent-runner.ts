@@ -236,7 +236,7 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: AgentContext): P
       return notification === undefined ? undefined : await spec.notify?.(ctx, notification);
     }
     case "reload":
-      return await spec.reload?.(ctx);
+      return void (await spec.reload?.(ctx));
     case "veto": {
       const { target, stopping } = call.meta;
       if (stopping !== undefined) return await spec.promotion?.vetoStop?.(ctx, { nodes: stopping.split(" ") });

@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { REQUESTED_RELOAD } from "../../runtime/services/calls.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
 import { requires } from "../lab/requires.ts";
@@ -122,4 +123,44 @@ test("a start loads the newest data", { skip }, async (t) => {
     await resource.does("start");
     assert.deepEqual([await resource.state(), cli("PING")], ["running", ""], "it waits for a primary");
   });
+});
+
+test("a reload applies the changed directives, and keeps the agent's own", { skip }, async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-redis-"));
+  const [configuration, included] = [join(directory, "redis.conf"), join(directory, "site.conf")];
+  const port = `${await freePort()}`;
+  const agents = new AgentHarness();
+  t.after(async () => {
+    await agents.close();
+    rmSync(directory, { recursive: true });
+  });
+  const cli = (...words: string[]) =>
+    spawnSync("redis-cli", ["-p", port, ...words], { encoding: "utf8" }).stdout.trim();
+  const live = (...names: string[]) => names.map((name) => cli("CONFIG", "GET", name).split("\n")[1]);
+  writeFileSync(configuration, `bind 127.0.0.1\ndir ${directory}\nhz 10\ninclude ${included}\n`);
+  writeFileSync(included, 'save ""\ntimeout 100\n');
+  const resource = agents.resource("redis", { configuration, port, user: "root" });
+  await resource.does("start");
+  const reload = (...lines: string[]) => {
+    writeFileSync(included, lines.join("\n"));
+    return resource.call("reload", { meta: { [REQUESTED_RELOAD]: "true" } });
+  };
+
+  cli("CONFIG", "SET", "hz", "20");
+  const applied = ["maxmemory 64mb", "save 900 1", 'save "300" 10'];
+  const refused = ["databases 4", "requirepass kiwi", "replica-read-only no", "replicaof 127.0.0.1 2"];
+  const changed = await reload(...applied, ...refused);
+  assert.equal(changed.outcome, "done", changed.reason);
+  assert.match(changed.reason, /: databases, replica-read-only, requirepass, timeout\..*: replicaof\./);
+  assert.deepEqual(live("maxmemory", "save", "hz"), ["67108864", "900 1 300 10", "20"]);
+  assert.deepEqual(live("databases", "replica-read-only", "replicaof"), ["16", "yes", "127.0.0.1 1"]);
+
+  const invalid = await reload("maxmemory 32mb", "requirepass kiwi plum");
+  assert.equal(invalid.outcome, "error");
+  assert.match(invalid.reason, /line 2.*requirepass.*wrong number of arguments/);
+  assert.doesNotMatch(invalid.reason, /kiwi/);
+  assert.deepEqual([await resource.state(), ...live("maxmemory")], ["running", "67108864"]);
+
+  const { outcome, reason } = await reload(...applied, "timeout 100");
+  assert.deepEqual([outcome, reason], ["done", ""]);
 });

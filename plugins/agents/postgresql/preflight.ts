@@ -35,7 +35,10 @@ async function checkData(ctx: Ctx): Promise<PreflightResult> {
       notReady: `The data needs PostgreSQL ${needed}, but ${binaries} has ${installed}. Install that version.`,
       cause: "local",
     };
+  return await checkSettings(ctx);
+}
 
+export async function checkSettings(ctx: Ctx): Promise<PreflightResult> {
   const { code, stderr } = await querySetting(ctx, "port");
   return code === 0 ? "ready" : { notReady: `PostgreSQL rejects its configuration: ${stderr.trim()}`, cause: "file" };
 }
@@ -49,7 +52,7 @@ export function preflight(ctx: Ctx): Promise<PreflightResult> {
   );
 }
 
-async function checkAuthentication(ctx: Ctx): Promise<PreflightResult> {
+export async function checkAuthentication(ctx: Ctx): Promise<PreflightResult> {
   const { code, output, message } = await briefQuery(ctx, "postgres", INVALID_RULE);
   if (code !== 0) return { unknown: `pg_hba.conf was not checked: ${message}` };
   return output === "" ? "ready" : { notReady: `PostgreSQL rejects its pg_hba.conf, ${output}` };

@@ -8,11 +8,13 @@ import { type Configured, DIRECTIVE_PATTERN } from "./parameters.ts";
 /** Ends a loop of includes. */
 const MAX_FILES = 64;
 const WILDCARD = /[*?[]/;
-const DIRECTIVE = /^[ \t]*([\w-]+)[ \t]+(?:"((?:\\.|[^"\\\n])*)"|'([^'\n]*)'|(\S+))/gm;
+const DIRECTIVE = /^[ \t]*([\w.-]+)[ \t]+(?=(.*))(?:"((?:\\.|[^"\\\n])*)"|'([^'\n]*)'|(\S+))/gm;
 
 export interface Configuration {
   /** The first argument of each directive. */
   readonly settings: Map<string, string>;
+  /** Each directive but `include`, with its arguments as they are written. */
+  readonly lines: (readonly [name: string, written: string])[];
   /** The main file, and those that it includes. */
   readonly files: string[];
   readonly modules: string[];
@@ -39,27 +41,41 @@ async function expand({ run }: Configured, pattern: string): Promise<readonly st
   return (stdout.match(/.+/g) ?? []).filter((path) => !isHidden(path)).sort();
 }
 
-async function addFile(ctx: Configured, found: Configuration, path: string, text: string | undefined): Promise<void> {
+type ReadFile = (path: string) => Promise<string | undefined>;
+
+async function addFile(ctx: Configured, found: Configuration, path: string, text: string | undefined, read: ReadFile) {
   found.files.push(path);
   if (text === undefined || found.files.length > MAX_FILES) return void found.unreadable.push(path);
 
-  for (const [, directive = "", escaped, quoted, plain = ""] of text.matchAll(DIRECTIVE)) {
+  for (const [, directive = "", written = "", escaped, quoted, plain = ""] of text.matchAll(DIRECTIVE)) {
     const name = directive.toLowerCase();
     const value = escaped?.replace(/\\(.)/g, "$1") ?? quoted ?? plain;
+    if (name !== "include") found.lines.push([name, written]);
     if (name === "dir") found.directory = resolvePath(found.directory, value);
     else if (name === "loadmodule") found.modules.push(value);
     else if (name !== "include") found.settings.set(name, value);
     else
       for (const included of await expand(ctx, resolvePath(found.directory, value)))
-        await addFile(ctx, found, included, await readIncluded(ctx, included));
+        await addFile(ctx, found, included, await read(included), read);
   }
 }
 
-/** An unreadable file is no error, because a stop must work without it. */
-export async function readConfiguration(ctx: Configured, path: string): Promise<Configuration> {
-  const found: Configuration = { settings: new Map(), files: [], modules: [], unreadable: [], directory: "/" };
+/** An unreadable file is no error, because a stop must work without it. `read` reads an included file. */
+export async function readConfiguration(
+  ctx: Configured,
+  path: string,
+  read: ReadFile = (included) => readIncluded(ctx, included),
+): Promise<Configuration> {
+  const found: Configuration = {
+    settings: new Map(),
+    lines: [],
+    files: [],
+    modules: [],
+    unreadable: [],
+    directory: "/",
+  };
   try {
-    await addFile(ctx, found, path, await ctx.fs.readText(path));
+    await addFile(ctx, found, path, await ctx.fs.readText(path), read);
   } catch (error) {
     if (!isAgentError(error)) throw error;
     found.unreadable.push(path);

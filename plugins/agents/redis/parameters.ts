@@ -91,15 +91,20 @@ export const DIRECTIVE_PATTERN =
  * nobody.
  */
 const SERVER_OPTIONS = "--daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1";
-const SERVER_COMMANDS = ["{program}", "redis-server", "valkey-server"].flatMap((program) =>
+const PROGRAMS = ["{program}", "redis-server", "valkey-server"];
+const SERVER_COMMANDS = PROGRAMS.flatMap((program) =>
   ["*", "0 --tls-port * --tls-replication yes"].flatMap((ports) => [
     `${program} * --port ${ports} ${SERVER_OPTIONS}`,
     `${program} * --port ${ports} ${SERVER_OPTIONS} --appendonly yes`,
   ]),
 );
 
+/** An invalid port, at which the program ends its check of the configuration (reload.ts). */
+export const END_OF_CHECK = "end-of-check";
+
 export const permissions = {
   run: [
+    ...PROGRAMS.map((program) => `${program} * --port ${END_OF_CHECK}`),
     ...ROUTE_COMMANDS,
     "ss -Hltnp",
     "nice *-check-aof *.aof",

@@ -1,5 +1,5 @@
-// Checks whether an instance could start on this node. Redis cannot test its configuration without starting, so only
-// the files are checked.
+// Checks whether an instance could start on this node. The files must exist, but their settings are not tested: that
+// would create the log file.
 
 import { checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
 import { readConfiguration } from "./configuration.ts";

@@ -7,6 +7,7 @@ import type { Notice, Peer } from "../shared/replication/peers.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import { type AppendOnlyFile, positionAfter } from "./append-only.ts";
 import { type Command, type Connection, errorCode, expectSuccess, withConnection } from "./client.ts";
+import { readDirectives, recordApplied } from "./directives.ts";
 import { createRuntimeDirectories } from "./files.ts";
 import { recordInstallation } from "./installation.ts";
 import type { Ctx } from "./parameters.ts";
@@ -76,6 +77,7 @@ export async function launch(ctx: Ctx, overrides: readonly string[] = []): Promi
   if (await isInPhase(ctx, "waiting")) await ctx.daemon.stop();
   await createRuntimeDirectories(ctx);
   await recordInstallation(ctx);
+  await recordApplied(ctx, (await readDirectives(ctx)) ?? new Map());
   await recordRestart(ctx);
   await recordPhase(ctx, "loading");
   await ctx.daemon.start(ctx.params.program, [...serverArguments(ctx), ...overrides], { user: ctx.params.user });

@@ -1,6 +1,7 @@
 // Reloads the running instances of a resource, one after the other. Each node says whether its agent or unit can.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findStatus, hostOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
@@ -33,6 +34,8 @@ interface Refusal extends Instance {
 
 interface Progress {
   readonly reloaded: Instance[];
+  /** What the agents have said of their reloads. */
+  readonly messages: (Instance & { readonly text: string })[];
   readonly unsupported: Refusal[];
   readonly failures: Refusal[];
   readonly untried: Instance[];
@@ -47,7 +50,7 @@ export async function reloadResource(session: Session, id: string, options: Relo
   const { cib } = await queryCib(session);
   const { instances, stopped } = instancesOf(cib, id, options.node);
 
-  const progress: Progress = { reloaded: [], unsupported: [], failures: [], untried: [] };
+  const progress: Progress = { reloaded: [], messages: [], unsupported: [], failures: [], untried: [] };
   for (const instance of instances) {
     if (progress.failures.some(hasReachedAgent)) {
       progress.untried.push(instance);
@@ -56,8 +59,10 @@ export async function reloadResource(session: Session, id: string, options: Relo
 
     const request = { ...instance, call: { verb: "reload" }, timeoutMs } as const;
     const outcome = unmanagedRefusal(cib, instance) ?? (await callAgent(session, request, options.signal));
-    if (outcome.outcome === "done") progress.reloaded.push(instance);
-    else {
+    if (outcome.outcome === "done") {
+      progress.reloaded.push(instance);
+      if (outcome.text !== "") progress.messages.push({ ...instance, text: outcome.text });
+    } else {
       const refusal = { ...instance, code: outcome.code, reason: outcome.reason };
       (refusal.code === "reload-unsupported" ? progress.unsupported : progress.failures).push(refusal);
     }
@@ -65,7 +70,7 @@ export async function reloadResource(session: Session, id: string, options: Relo
 
   requireSuccess(id, progress, stopped);
   const notes = stopped.map((resource) => `${resource} does not run.`);
-  return { reloaded: progress.reloaded, summary: [`Reloaded ${listOf(progress.reloaded)}.`, ...notes].join(" ") };
+  return { reloaded: progress.reloaded, summary: [successText(progress), ...notes].join(" ") };
 }
 
 export const reloadOperations = ({ checked, text, signal, options }: Binder) => ({
@@ -122,7 +127,7 @@ function requireSuccess(id: string, progress: Progress, stopped: readonly string
   if (worst !== undefined) {
     const details = [
       ...failures.filter((failure) => failure !== worst).map(failureText),
-      ...(reloaded.length > 0 ? [`Reloaded ${listOf(reloaded)}.`] : []),
+      ...(reloaded.length > 0 ? [successText(progress)] : []),
       ...(untried.length > 0 ? [`Not tried: ${listOf(untried)}.`] : []),
     ];
     const isUnavailable = UNKNOWN_OUTCOMES.has(worst.code);
@@ -141,6 +146,13 @@ function failureText({ resource, node, code, reason }: Refusal): string {
   if (code === "agent-refused") return `${resource} on ${node} failed to reload: ${reason}`;
   if (UNKNOWN_OUTCOMES.has(code)) return `It is unknown whether ${resource} on ${node} has reloaded: ${reason}`;
   return `${resource} on ${node} was not reloaded: ${reason}`;
+}
+
+function successText({ reloaded, messages }: Progress): string {
+  const notes = [...groupBy(messages, ({ text }) => text)].map(([text, instances]) =>
+    instances.length === reloaded.length ? text : `${listOf(instances)}: ${text}`,
+  );
+  return [`Reloaded ${listOf(reloaded)}.`, ...notes].join(" ");
 }
 
 function listOf(instances: readonly Instance[]): string {

@@ -192,6 +192,7 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
   const response = await agent.invoke(path, args);
   if (verb === "monitor") return monitorResult(agent, response);
   if (verb === "veto") return { outcome: vetoOutcome(agent, response) };
-  const reason = verb === "action" && typeof response === "string" ? redactedLine(agent, response) : undefined;
+  const hasMessage = verb === "action" || REQUESTED_RELOAD in call.meta;
+  const reason = hasMessage && typeof response === "string" ? redactedLine(agent, response) : undefined;
   return { outcome: { outcome: "done", ...given({ reason }) } };
 }

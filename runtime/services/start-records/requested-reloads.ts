@@ -42,7 +42,8 @@ export function* requestedReload(job: Job): Steps {
     return outcome.outcome === "exit" ? failure(outcome.reason || `Exit code ${outcome.code}.`) : attempt;
 
   const seen = (yield* observe(job, job.record)).outcome;
-  if (readingOf(seen) === "active") return withOutcome(attempt, { outcome: "done" });
+  if (readingOf(seen) === "active")
+    return outcome.outcome === "done" ? attempt : withOutcome(attempt, { outcome: "done" });
   return failure(`Its monitor does not find it running afterwards. ${seen.reason ?? ""}`.trim());
 }
 
