@@ -114,6 +114,8 @@ export const EVENT_CODES = [
   "node-too-old",
   "recovered",
   "restless",
+  "retrying",
+  "ban-lifted",
   "rollout-halted",
   "rollout-running",
   "transition-loop",

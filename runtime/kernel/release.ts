@@ -48,4 +48,6 @@ export const FEATURES = {
   distrustedDevices: 9,
   /** `failingSinks` in a status report. */
   failingSinks: 9,
+  /** A coordinator retries failed starts, and keeps their records current. */
+  retries: 9,
 } as const;

@@ -6,6 +6,7 @@ import { memoize } from "../kernel/objects.ts";
 import { PLANNED_PREFIX } from "./records/planned-work.ts";
 import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "./records/resource-report.ts";
+import { RETRY_PREFIX } from "./records/retries.ts";
 
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
@@ -64,6 +65,7 @@ export function isBookkeeping(attribute: string): boolean {
   return (
     attribute.startsWith(REPORT_PREFIX) ||
     attribute.startsWith(PLANNED_PREFIX) ||
+    attribute.startsWith(RETRY_PREFIX) ||
     attribute === PREFLIGHT_ATTRIBUTE ||
     attribute === VETOES_ATTRIBUTE ||
     attribute.startsWith("replication-")

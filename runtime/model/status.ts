@@ -11,7 +11,6 @@ import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { hasMode } from "./cib/node-attributes.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { remoteNodesIn } from "./cib/remote-nodes.ts";
-import { baseId } from "./cib/resources.ts";
 import { RESTART_FAULTS, restartFaultOf } from "./fencing/restarts.ts";
 import { fenceObstacleIn, unsettledIncarnation } from "./fencing/waits.ts";
 import { historiesOf } from "./history/entries.ts";
@@ -19,6 +18,7 @@ import { patchStatus } from "./records/patch-turn.ts";
 import type { ReadingContext } from "./status/configured.ts";
 import { Configured } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
+import { failuresOf } from "./status/failures.ts";
 import type { ResourceOnNode } from "./status/history.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
@@ -28,7 +28,6 @@ import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
 import type {
   ClusterStatus,
-  Failure,
   FenceAdvice,
   FencingRecord,
   InFlight,
@@ -41,7 +40,6 @@ import { withSightings } from "./status/sightings.ts";
 import { withUnprobed } from "./status/unprobed.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
-import { INFINITY, parseScore } from "./values/score.ts";
 import { isTrue } from "./values/text.ts";
 
 /** Inputs that are not in the CIB. */
@@ -144,7 +142,7 @@ export function* statusSteps(
     fencing: { enabled: fencing, devices, ...(properties.unfenced && { unfenced: true }) },
     nodes: statuses,
     resources: yield* withUnprobed(tree, { cib, configuration, configured, nodes }),
-    failures: failuresOf(nodes, configured),
+    failures: failuresOf(nodes, histories, configured, quorumState, extras.epochMs ?? 0),
     failedOperations: histories.flatMap((history) => history.failedOperations),
     fencingHistory: [...(extras.fencingHistory ?? [])],
     events: [...(extras.events ?? [])],
@@ -367,36 +365,4 @@ function waitingFenceOf(
 function kindOf({ type, connection }: NodeFacts): NodeStatus["kind"] {
   if (type === "remote") return connection?.host === undefined ? "remote" : "guest";
   return type === "ping" ? type : "member";
-}
-
-const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;
-
-/** Sums the fail counts of a resource's operations on each node. */
-function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failure[] {
-  const found = new Map<string, Failure>();
-  for (const node of nodes) {
-    for (const [name, value] of node.attributes) {
-      const [, resource, operation] = FAIL_COUNT.exec(name) ?? [];
-      const added = parseScore(value) ?? 0;
-      if (resource === undefined || added === 0) continue;
-
-      const key = `${resource} ${node.name}`;
-      const before = found.get(key);
-      const threshold = configured.primitives.get(baseId(resource))?.migrationThreshold ?? INFINITY;
-      const last = Math.max(
-        before?.lastFailureEpochSeconds ?? 0,
-        count(node.attributes.get(name.replace("fail-count-", "last-failure-"))),
-      );
-      found.set(key, {
-        resource,
-        node: node.name,
-        count: Math.min(INFINITY, (before?.count ?? 0) + added),
-        ...(threshold >= INFINITY ? {} : { threshold }),
-        ...given({ operation: added >= INFINITY ? operation : before?.operation }),
-        ...(last === 0 ? {} : { lastFailureEpochSeconds: last }),
-      });
-    }
-  }
-
-  return [...found.values()];
 }

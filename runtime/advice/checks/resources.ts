@@ -2,12 +2,12 @@
 
 import { groupBy } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { isBan } from "../../model/status/failures.ts";
 import { cannotTell, isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
 import { needsFence } from "../../model/status/nodes.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
 import { degradations, instanceWarnings } from "../../model/status/reports.ts";
-import type { ClusterStatus, Failure, ResourceStatus } from "../../model/status/schema.ts";
-import { INFINITY } from "../../model/values/score.ts";
+import type { Activity, ClusterStatus, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { type FailureHistory, MAX_SINGLE_STOPPED, newestFirst, type Recovery } from "../table/phrases.ts";
 import type { CommonCause } from "../table/resources.ts";
 import { problem } from "../table.ts";
@@ -29,12 +29,20 @@ interface Primitive {
 export function resourceProblems(status: ClusterStatus): Problem[] {
   if (lacksQuorum(status)) return [];
 
-  const primitives = status.resources.flatMap((resource) => primitivesOf(resource, resource.id, false));
   const failures = groupBy(status.failures, ({ resource }) => baseId(resource));
+  const primitives = status.resources
+    .flatMap((resource) => primitivesOf(resource, resource.id, false))
+    .map((primitive) => (isOnlyRetried(primitive, failures) ? { ...primitive, isDown: true } : primitive));
+  const hasRecent = (id: string) => failures.get(id)?.some(({ isPast }) => !isPast) === true;
   // The problem of a node that is not connected includes the failures of its connection.
   for (const { name, state, connection } of status.nodes) if (connection && state !== "online") failures.delete(name);
   const operations = groupBy(newestFirst(status.failedOperations), ({ resource }) => baseId(resource));
-  const history = (id: string) => ({ id, failures: failures.get(id) ?? [], operations: operations.get(id) ?? [] });
+  const history = (id: string) => ({
+    id,
+    failures: failures.get(id) ?? [],
+    operations: operations.get(id) ?? [],
+    nowEpochMs: status.epochMs,
+  });
   const unfenced = status.nodes
     .filter((node) => node.kind !== "guest" && node.leftRunning === undefined && needsFence(node))
     .map(({ name }) => name);
@@ -48,14 +56,14 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
       found.push(problem(primitive.isDown ? "resource-unknown" : "instance-unknown", id, unknown));
     // A resource that is down without a failure is not called stopped if its state is unknown, or if it waits for a
     // lost node's probe.
-    if (failed || failures.has(id) || (primitive.isDown && operations.has(id)))
+    if (failed || hasRecent(id) || (primitive.isDown && (failures.has(id) || operations.has(id))))
       found.push(failureProblem(status, primitive, history(id), unfenced));
     else if (primitive.isDown && unknown.length === 0 && !unfenced.includes(unprobedOn)) stopped.push(primitive);
     failures.delete(id);
   }
 
   // What remains are the fail counts of deleted resources, and of connections to remote nodes.
-  for (const id of failures.keys()) found.push(problem("resource-failures", history(id)));
+  for (const id of failures.keys()) if (hasRecent(id)) found.push(problem("resource-failures", history(id)));
 
   const unpromoted = status.maintenance ? [] : status.resources.filter(lacksPromotedInstance);
   const planned = new Set(commonCause(status) ? [] : status.plannedWork?.interrupted);
@@ -100,6 +108,13 @@ function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: bo
   return [{ resource, top, isDown: !isUp && !isDisabled }];
 }
 
+/** Whether all that is active of a primitive is the start of a retry. Its outage lasts until that has succeeded. */
+function isOnlyRetried({ resource }: Primitive, failures: ReadonlyMap<string, readonly Failure[]>): boolean {
+  const retried = failures.get(resource.id)?.filter(({ retry }) => retry?.state === "running") ?? [];
+  const isRetry = ({ node, pending }: Activity) => pending !== undefined && retried.some((one) => one.node === node);
+  return resource.activities.length > 0 && resource.activities.every(isRetry);
+}
+
 function failureProblem(
   status: ClusterStatus,
   { resource, isDown }: Primitive,
@@ -128,10 +143,6 @@ function recoveryProspect({ nodes }: ClusterStatus, failures: readonly Failure[]
   const banned = new Set(failures.filter(isBan).map(({ node }) => node));
   if (banned.size === 0) return "restart";
   return nodes.some(({ name, state }) => state === "online" && !banned.has(name)) ? "move" : "banned";
-}
-
-function isBan({ count, threshold = 0 }: Failure): boolean {
-  return count >= INFINITY || (threshold > 0 && count >= threshold);
 }
 
 /**

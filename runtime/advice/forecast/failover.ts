@@ -9,13 +9,17 @@ import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
+import { spareStandbys } from "../../model/records/retries.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { fenceOrderOf } from "../../services/controller/fencing/fence-order.ts";
+import { clearingEdits } from "../../services/controller/planning/corrections.ts";
 import { nodeStateUpdate } from "../../services/controller/status/node-states.ts";
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
 import { deviceDelayMs, type FenceDevice } from "../../services/fencer/devices.ts";
@@ -217,10 +221,19 @@ function cibAfterLoss(situation: Situation, { node, survivors: { standing }, age
   // The two undefined arguments: no incarnation of the node is confirmed off, and no earlier one awaits a fence.
   const departure = id === undefined ? [] : nodeStateUpdate(cib, { id, name }, standing, undefined, undefined).edits;
 
-  const edited = applyEdits(cib, [...departure, ...agentEdits]);
+  const edited = applyEdits(cib, [...departure, ...agentEdits, ...standbyEdits(situation, cib, name)]);
   assert.ok(edited.ok);
   const quorum = { "have-quorum": standing.quorate ? "1" : "0", "no-quorum-panic": "1" };
   return withAttributes(edited.cib, { ...quorum, "dc-uuid": `${standing.coordinator}` });
+}
+
+/** Lifts the bans that remain only to keep the services of the lost node from moving, as the coordinator would. */
+function standbyEdits({ services, report }: Situation, cib: Element, lost: string): CibEdit[] {
+  const leaving = [...services.values()].filter(({ running }) => running.has(lost));
+  return nodeStates(cib).flatMap((state) => {
+    const spare = spareStandbys(state, report.epochMs).filter((resource) => leaving.some(({ id }) => id === resource));
+    return spare.flatMap((resource) => clearingEdits(cib, { nodeId: idOf(state), resource }));
+  });
 }
 
 function cibAfterActions(

@@ -2,8 +2,15 @@
 
 import { commandLine } from "../../model/command-line.ts";
 import { confirmerOf } from "../../model/fencing/confirmations.ts";
-import { failedOperationTexts, named, sentence } from "../../model/status/format.ts";
-import type { ClusterStatus, FailedOperation, Failure, FencingRecord, NodeStatus } from "../../model/status/schema.ts";
+import { failedOperationTexts, named, retryText, sentence } from "../../model/status/format.ts";
+import type {
+  ClusterStatus,
+  FailedOperation,
+  Failure,
+  FencingRecord,
+  NodeStatus,
+  Retry,
+} from "../../model/status/schema.ts";
 import { capitalized, plural } from "../../model/values/wording.ts";
 
 /** More stopped resources than this probably have a common cause, and are one problem. */
@@ -50,6 +57,8 @@ export interface FailureHistory {
   readonly failures: readonly Failure[];
   /** Newest first. */
   readonly operations: readonly FailedOperation[];
+  /** The time of the status. */
+  readonly nowEpochMs: number;
 }
 
 /** What all problems of a failed resource have in common. */
@@ -90,8 +99,30 @@ export interface Recovery {
   readonly prospect: keyof typeof PROSPECTS | undefined;
 }
 
-export function recoveryFix(id: string, { unfenced, prospect }: Recovery) {
-  if (unfenced.length === 0) return cleanup(id, prospect && `${PROSPECTS[prospect]} ${cleanup(id).fix}`);
+/** The order in which retries are worth a mention. */
+const RETRY_ORDER = ["running", "scheduled", "held", "standby"];
+
+/** The advice for failures that the cluster clears by itself. Undefined if there are none. */
+export function retryFix(history: FailureHistory) {
+  const rank = ({ state }: Retry) => RETRY_ORDER.indexOf(state);
+  const [next] = history.failures
+    .flatMap(({ retry }) => retry ?? [])
+    .sort((a, b) => rank(a) - rank(b) || (a.nextEpochMs ?? 0) - (b.nextEpochMs ?? 0));
+  if (next === undefined) return undefined;
+
+  const retry = retryText(next, history.nowEpochMs);
+  if (next.state !== "held") return { fix: `Correct the cause. ${retry}`, outlook: retry };
+  return {
+    fix: `${retry} This command tells what prevents it.`,
+    outlook: retry,
+    command: commandLine("resource", "why", history.id),
+  };
+}
+
+export function recoveryFix(history: FailureHistory, { unfenced, prospect }: Recovery) {
+  const { id } = history;
+  if (unfenced.length === 0)
+    return retryFix(history) ?? cleanup(id, prospect && `${PROSPECTS[prospect]} ${cleanup(id).fix}`);
   const nodes = `${named(unfenced)} ${plural(unfenced.length, "is", "are")}`;
   return { fix: `Nothing is started until ${nodes} fenced. See that problem first.` };
 }

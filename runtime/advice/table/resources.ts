@@ -8,7 +8,7 @@ import { type Degradation, degradationText, type InstanceWarning, warningText } 
 import type { Activity, LeftBehind, ResourceStatus } from "../../model/status/schema.ts";
 import type { Problem } from "../problem.ts";
 import * as phrases from "./phrases.ts";
-import { type Names, quoting, type Section, withFix } from "./row.ts";
+import { type Names, quoting, type Section, type Wording, withFix } from "./row.ts";
 
 /** What keeps every stopped resource from starting. */
 const COMMON_CAUSES = {
@@ -26,7 +26,14 @@ const notRunning = (ids: Names) => ({ title: `${phrases.subject(ids, "does", "do
 
 function failed(history: phrases.FailureHistory, nodes: Names, recovery: phrases.Recovery) {
   const title = `${history.id} has failed ${nodes.length === 0 ? "and does not run" : `on ${named(nodes)}`}`;
-  return { title, ...phrases.failureParts(history), ...phrases.recoveryFix(history.id, recovery) };
+  return withOutlook({ title, ...phrases.failureParts(history), ...phrases.recoveryFix(history, recovery) });
+}
+
+/** Ends the one-line form of a problem with the next retry, in place of the command for a cleanup. */
+function withOutlook({ outlook, ...wording }: Wording & { readonly outlook?: string }): Wording {
+  if (outlook === undefined) return wording;
+  const { title, cause } = wording;
+  return { ...wording, message: `${title}. ${cause === undefined ? "" : `${cause} `}${outlook}` };
 }
 
 const degraded =
@@ -81,12 +88,13 @@ export const RESOURCES = {
   },
   "resource-failures": {
     severity: "expected",
-    meaning: "A resource has a fail count.",
+    meaning: "A resource has failed in the last ten minutes, or a failure bans it from a node.",
     describe: (history: phrases.FailureHistory) => {
       const [first, second] = history.failures;
       const nodes = history.failures.map(({ node }) => node);
       const title = first && !second ? failCountText(first) : `${history.id} has failed on ${named(nodes)}`;
-      return { title, ...phrases.failureParts(history), ...phrases.cleanup(history.id) };
+      const fix = phrases.retryFix(history) ?? phrases.cleanup(history.id);
+      return withOutlook({ title, ...phrases.failureParts(history), ...fix });
     },
   },
   // If this problem has no `cause`, the console asks the scheduler for one.

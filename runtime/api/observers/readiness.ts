@@ -15,6 +15,7 @@ import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { privateNameRedactor } from "../../model/records/preflight/private-names.ts";
+import { hasRunningRetry } from "../../model/records/retries.ts";
 import { type Fault, MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
@@ -176,7 +177,9 @@ export class ReadinessService {
     const informed = members.filter(({ id }) => !this.#handover.isAwaited(id));
     for (const { id } of informed) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
 
-    const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
+    // A retry hides the failure that it has cleared, until it fails again.
+    const isConclusive = publication.readiness.verdict !== "unknown" && !hasRunningRetry(report.cib);
+    const isComplete = observations.length === members.length && isConclusive;
     const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);
     if (change !== undefined) host.announce({ type: "risk", change });
   }

@@ -48,7 +48,9 @@ export function renderDetails(details: ResourceDetails, status: ClusterStatus, s
     ...section("State", state === undefined ? [] : renderResources({ ...status, resources: [state] }, screen).slice(1)),
     ...section("Failures", [
       ...failedOperationTexts(failedOperations).flatMap((text) => wrap(text, "  ", screen, "bad")),
-      ...failures.flatMap((failure) => wrap(failureText(failure), "  ", screen, "warn")),
+      ...failures
+        .map((failure) => failureText(failure, status.epochMs))
+        .flatMap(({ text, tone }) => wrap(text, "  ", screen, tone)),
     ]),
   ];
 }

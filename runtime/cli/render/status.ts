@@ -75,7 +75,10 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
       ...failedOperationTexts(status.failedOperations)
         .slice(0, MAX_FAILURES)
         .flatMap((text) => wrap(text, "  ", options, "bad")),
-      ...status.failures.slice(0, MAX_FAILURES).map(failureText).flatMap(warning),
+      ...status.failures
+        .slice(0, MAX_FAILURES)
+        .map((failure) => failureText(failure, status.epochMs))
+        .flatMap(wrapped),
     ]),
     ...section(
       "Left behind",

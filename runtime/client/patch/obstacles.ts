@@ -156,7 +156,7 @@ function areOthersInService({ now: { status }, node }: State): boolean {
   const others = status.nodes.filter(({ name, kind }) => name !== node && kind !== "ping");
   return (
     others.every(({ state, standby, maintenance }) => state === "online" && !standby && !maintenance) &&
-    status.failures.length === 0 &&
+    status.failures.every(({ isPast }) => isPast) &&
     !status.leftBehind.some(({ kind }) => kind === "move")
   );
 }

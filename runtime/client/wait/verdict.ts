@@ -9,6 +9,7 @@ import { childNamed, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
+import { retryText } from "../../model/status/format.ts";
 import { isObserved } from "../../model/status/kinds.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -323,9 +324,7 @@ export class Verdict {
       failures.some(({ resource, operation }) => resource === id && (all.length > 0 || operation === "stop"));
     const reasons = outermostResources(cib, [...new Set(unexplained.map(({ resource }) => resource))])
       .slice(0, MAX_EXPLAINED)
-      .flatMap((id) =>
-        needsCleanup(id) ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
-      );
+      .flatMap((id) => (needsCleanup(id) ? cleanupAdvice(this.#last, id) : whyLines(cib, status, id)));
     const details = [...others, ...reasons, otherwiseText(this.#goal)];
     return {
       state: "failed",
@@ -398,4 +397,11 @@ function activeOnText({ primitives, status }: Snapshot, node: string): string {
 
 function isInMaintenance({ status }: Snapshot, node: string): boolean {
   return status.maintenance || status.nodes.some(({ name, maintenance }) => name === node && maintenance);
+}
+
+function cleanupAdvice({ status }: Snapshot, id: string): string {
+  const command = `systole resource cleanup ${id}`;
+  const { retry } =
+    status.failures.find((failure) => failure.retry?.state === "scheduled" && failure.resource === id) ?? {};
+  return retry ? `${retryText(retry, status.epochMs)} To retry at once: ${command}` : `After the fix: ${command}`;
 }

@@ -21,7 +21,7 @@ export interface ShownAttribute {
 }
 
 /** Attributes that are shown elsewhere, or are of no interest. */
-const HIDDEN = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
+const HIDDEN = ["fail-count", "last-failure", "systole-retry-", "shutdown", "terminate", "standby", "#"];
 
 /** The attributes to show for a node; none if it is offline. */
 export function attributesOf(cluster: Observation, node: Node, values = node.attributes): ShownAttribute[] {

@@ -4,6 +4,7 @@
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { ACTIVATION_PREFIX } from "../records/activation.ts";
 import { CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE } from "../records/node-records.ts";
+import { RETRY_PREFIX } from "../records/retries.ts";
 
 /**
  * A permission with the id VIEW_PREFIX + TAG nominally reads `/cib`, but rules.ts limits it to `tagView`. Ordinary
@@ -26,7 +27,7 @@ const CONNECTION_PARAMETERS = ["server", "addr", "port"];
  */
 const DEVICE_OPTIONS = ["target-role", "is-managed", "maintenance"];
 /** The names of the node attributes that are about one resource begin with these. */
-const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
+const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-", RETRY_PREFIX];
 /**
  * The readable node attributes and (RECORDS) cluster records. Without them, the status would be wrong. All others are
  * hidden, because they may be about any resource.

@@ -17,6 +17,7 @@ import {
   writtenOperations,
 } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
 import { isKeptUnpromoted, stoppedStatus, topOf } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
@@ -52,15 +53,19 @@ const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
-/** The `on-fail` that is configured for the start or stop, in lower case. */
+/** The `on-fail` that is configured for an operation, in lower case. */
 export function failurePolicyOf(
   { config }: ConfiguredResource,
-  name: "start" | "stop",
+  name: string,
   { element, input }: Configuration,
+  intervalMs = 0,
 ) {
-  const written = writtenOperations(config).find((op) => op.attributes["name"] === name);
+  const written = writtenOperations(config).find(
+    ({ attributes }) =>
+      attributes["name"] === name && (intervalMs === 0 || parseIntervalMs(attributes["interval"]) === intervalMs),
+  );
   const { class: resourceClass, provider, type } = config.attributes;
-  const subject = { resourceClass, provider, type, operation: { name, intervalMs: 0 } };
+  const subject = { resourceClass, provider, type, operation: { name, intervalMs } };
   const policyIn = (owner: Element | undefined) =>
     owner && valuesOf(owner, "meta_attributes", { ...input, ...subject }).get("on-fail");
 

@@ -17,6 +17,7 @@ import type {
   LeftBehind,
   NodeStatus,
   ResourceMove,
+  Retry,
   StatusEvent,
   TransitionStatus,
 } from "./schema.ts";
@@ -140,13 +141,30 @@ export function leftRunningText(
   return `offline${upgrade ? " for an upgrade" : isInMaintenance ? ", maintenance" : ""}; ${count} left running`;
 }
 
-export function failureText(failure: Failure): string {
-  return `${failCountText(failure)}. After the fix: ${commandLine("resource", "cleanup", failure.resource)}`;
+/** A failure, and what follows from it. `nowEpochMs`: the time of the status. */
+export function failureText(failure: Failure, nowEpochMs: number): StyledText {
+  const { resource, retry, isPast } = failure;
+  const cleanup = isPast ? "" : ` After the fix: ${commandLine("resource", "cleanup", resource)}`;
+  const text = `${failCountText(failure)}.${retry ? ` ${retryText(retry, nowEpochMs)}` : cleanup}`;
+  return { text, tone: isPast ? "dim" : "warn" };
+}
+
+const RETRY_STATES = {
+  running: "The start is being retried.",
+  held: "The start is retried once it is possible without interrupting a service.",
+  standby: "The start is retried there when the node is needed.",
+};
+
+/** "The start is retried in 16 seconds." */
+export function retryText({ state, nextEpochMs = 0 }: Retry, nowEpochMs: number): string {
+  if (state !== "scheduled") return RETRY_STATES[state];
+  return `The start is retried in ${formatRoughDuration(Math.max(1, Math.ceil((nextEpochMs - nowEpochMs) / 1000)))}.`;
 }
 
 /** "web is banned from node1 after a failed start" */
 export function failCountText({ resource, node, count, threshold, operation }: Failure): string {
   if (count >= INFINITY) return `${resource} is banned from ${node} after a failed ${operation ?? "operation"}`;
+  if (count === 0) return `${resource} has failed on ${node}`;
   // A threshold of 0 means none.
   if (threshold === undefined || threshold <= 0) return `${resource} failed on ${node} ${counted(count, "time")}`;
   if (count >= threshold) return `${resource} is banned from ${node} after ${counted(count, "failure")}`;

@@ -22,6 +22,8 @@ export interface ResourceOnNode {
   readonly failedOperations: readonly FailedOperation[];
   /** Includes expired failures. */
   readonly hasFailures: boolean;
+  /** The result of a failure bans it from the node, whatever its fail count. */
+  readonly isExcluded: boolean;
   /** Its stop has failed, and the policy for that is a fence. */
   readonly needsFence: boolean;
   /** It is blocked, because the fence that its failure calls for has to wait. */
@@ -111,7 +113,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const agent = agentOf({ config: resource });
   const hasFailures = state.failures.length > 0;
   const needsFence = stopFailed && !isBlocked && onFail !== "ignore";
-  return { id, base, agent, node, activity, failedOperations, hasFailures, needsFence, awaitsFence };
+  const isExcluded = state.excludes !== undefined;
+  return { id, base, agent, node, activity, failedOperations, hasFailures, isExcluded, needsFence, awaitsFence };
 }
 
 function waitsForFence(failure: Entry, onFail: string | undefined, { nodeState }: HistoryContext): boolean {

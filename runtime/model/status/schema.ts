@@ -170,15 +170,34 @@ const ResourceStatusSchema = Type.Cyclic(
   "Resource",
 );
 
+const RetrySchema = Type.Object(
+  {
+    state: Type.Enum(["scheduled", "running", "held", "standby"], {
+      description:
+        "held: it is due, but would start nothing or interrupt a service. standby: the resource runs elsewhere.",
+    }),
+    attempts: Type.Integer({ description: "The retries so far." }),
+    nextEpochMs: Type.Optional(Type.Integer({ description: "Present when it is scheduled." })),
+  },
+  { description: "Present if the cluster clears the failure by itself, and tries the start again." },
+);
+export type Retry = Static<typeof RetrySchema>;
+
 const FailureSchema = Type.Object({
   resource: Type.String(),
   node: Type.String(),
-  count: Type.Integer({ description: "1000000 means INFINITY: banned from the node until a cleanup." }),
+  count: Type.Integer({
+    description: "1000000 means INFINITY: banned from the node. 0 if only `retry` is left of the failure.",
+  }),
   threshold: Type.Optional(Type.Integer({ description: "migration-threshold, where it is set." })),
   operation: Type.Optional(
     Type.String({ description: "The operation whose one failure has banned it from the node." }),
   ),
   lastFailureEpochSeconds: Type.Optional(Type.Integer()),
+  retry: Type.Optional(RetrySchema),
+  isPast: Type.Optional(
+    Type.Literal(true, { description: "It is ten minutes old, and does not keep the resource from any node." }),
+  ),
 });
 export type Failure = Static<typeof FailureSchema>;
 

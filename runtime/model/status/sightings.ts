@@ -7,7 +7,13 @@ import type { ResourceOnNode } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 
 const BY_HAND = { failed: false, blocked: false, detail: "changed by hand" };
-const NO_FAILURES = { failedOperations: [], hasFailures: false, needsFence: false, awaitsFence: false };
+const NO_FAILURES = {
+  failedOperations: [],
+  hasFailures: false,
+  isExcluded: false,
+  needsFence: false,
+  awaitsFence: false,
+};
 
 export function withSightings(
   histories: readonly ResourceOnNode[],

@@ -90,7 +90,10 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   ),
   "shutdown-lock": option("The services of a node that was stopped cleanly wait for it.", "false"),
   "shutdown-lock-limit": option("With shutdown-lock: how long they wait; 0: for ever.", "0"),
-  "start-failure-is-fatal": option("One failed start bans a resource from the node.", "true"),
+  "start-failure-is-fatal": option(
+    "One failed start bans a resource from the node. If it is set to true, the start is not retried.",
+    "true",
+  ),
   "startup-fencing": option("Fence nodes that have not been seen since the cluster started.", "true"),
   "stonith-action": option("What fencing does to a node: off or reboot.", "reboot"),
   "stonith-enabled": option("Fence lost nodes. Without this, services can run twice.", "true"),

@@ -13,7 +13,7 @@ import type { InstanceLimits } from "./limits.ts";
 const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
 /** Attributes that control nodes and resources. */
 const RESERVED_NAMES =
-  /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-(report|crashes|carrier))-.*)$/i;
+  /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-(report|crashes|retry|carrier))-.*)$/i;
 const ATTRIBUTE_VALUE_LIMIT = 4_096;
 
 export interface AttributeParts {

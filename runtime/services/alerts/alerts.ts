@@ -53,6 +53,7 @@ import { Outages } from "./outage-tracker.ts";
 import { PlannedWork } from "./planned-work.ts";
 import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
+import { FailedRetries } from "./retries.ts";
 import { alertsSection, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { StrayAlerts } from "./strays.ts";
 import { formatTimestamp } from "./timestamp.ts";
@@ -136,6 +137,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #strays: StrayAlerts;
   readonly #remotes = new RemoteNodeAlerts();
   readonly #outages = new Outages();
+  readonly #failedRetries = new FailedRetries();
   /** The last established quorum state. */
   #quorumState: QuorumState | undefined;
   #cib: Element | undefined;
@@ -316,8 +318,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     if (last?.incarnation === incarnation && callId <= last.callId) return;
     this.#lastResults.set(node, { incarnation, callId });
 
-    const event = operationEnded(result, typeof node === "string" ? node : this.#sender);
-    if (event !== undefined) this.#emit(event, nowMs);
+    const name = typeof node === "string" ? node : this.#sender;
+    const event = operationEnded(result, name);
+    if (event !== undefined && !this.#failedRetries.includes(result, name, this.#cib)) this.#emit(event, nowMs);
   }
 
   #onCib(cib: Element, nowMs: number): void {

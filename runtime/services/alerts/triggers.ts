@@ -11,6 +11,7 @@ import { nodeState, nodeStates, transientSets } from "../../model/cib/status-sec
 import { changedHistories, historiesOf, isLastOperation } from "../../model/history/entries.ts";
 import { PROMOTION_SCORE } from "../../model/records/agent-written.ts";
 import { CARRIER_PREFIX } from "../../model/records/carrier.ts";
+import { retryAttribute } from "../../model/records/retries.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 
 /** Transient attributes by which an operator moves resources. */
@@ -119,7 +120,9 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const is = valuesOf(state);
   const changed = [...new Set([...was.keys(), ...is.keys()])].filter((name) => was.get(name) !== is.get(name));
   const failCounts = changed.filter((name) => name.startsWith("fail-count-"));
-  const request = changed.find((name) => REQUESTS.has(name)) ?? failCounts.find((name) => !is.has(name));
+  // A retry removes a fail count too, but is nobody's request.
+  const isCleanedUp = (name: string) => !is.has(name) && !is.has(retryAttribute(name.replace(/^fail-count-|#.*/g, "")));
+  const request = changed.find((name) => REQUESTS.has(name)) ?? failCounts.find(isCleanedUp);
   const cause = request ?? changed.find((name) => decidesPlacement(cib, name));
   const failures = failCounts.filter((name) => is.has(name)).map((name) => [name.replace(/^fail-count-|[:#].*/g, "")]);
   if (cause === undefined) return { ...quiet, failures };

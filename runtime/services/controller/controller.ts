@@ -46,6 +46,7 @@ import { formatChangedPath } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
+import { isOfFailedRetry } from "./planning/retries.ts";
 import { recordStoppedNodes } from "./remote/absence.ts";
 import { reconcileCleanStops } from "./remote/clean-stops.ts";
 import { handleReport } from "./remote/reports.ts";
@@ -273,7 +274,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       awaitsTakeover: this.#takeoverGrace.deadlineMs(this.#nowMs) !== undefined && this.#options.fencingEnabled,
       emit: (effect) => this.#emit(effect),
       report: (event) => this.#report(event),
-      reportOperation: (event) => this.#report({ kind: "operation", ...event }),
+      reportOperation: (event) => {
+        if (!isOfFailedRetry(event, writer.working)) this.#report({ kind: "operation", ...event });
+      },
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#admission.incarnationOf(id)),
       restartOf: (id) => this.#admission.restartOf(id),
       isBackAfterFence: (id) => this.#admission.isBackAfterFence(id),

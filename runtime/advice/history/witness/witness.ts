@@ -29,6 +29,7 @@ import {
 } from "../../../model/records/availability/marks.ts";
 import { configuredIn, isLeftOut, isWanted } from "../../../model/records/availability/wanted.ts";
 import { REPORT_PREFIX, readReport } from "../../../model/records/resource-report.ts";
+import { repeatsFailure } from "../../../model/records/retries.ts";
 import type { Configured } from "../../../model/status/configured.ts";
 import { PlannedWork } from "../../../services/alerts/planned-work.ts";
 import { latestEndEpochMs, NODE_RETURN } from "../../../services/alerts/triggers.ts";
@@ -324,7 +325,7 @@ export class Witness {
 
   /**
    * Updates the instance by a sighting, which is what one operation shows of it (sightings.ts), and returns the marks
-   * for what has changed. A failure always yields a mark. Otherwise the instance goes down if it has lost the role that
+   * for what has changed. A failure yields a mark, except that of a retry. Otherwise the instance goes down if it has lost the role that
    * clients need or is blocked, and comes up if it has that role and did not serve.
    */
   #see(sighting: Sighting, instance: Instance): Mark[] {
@@ -336,6 +337,7 @@ export class Witness {
     if (this.#lacksBackend(instance)) return [];
 
     if (failure !== undefined) {
+      if (!instance.serves && repeatsFailure(this.#state.cib, node, resource, operation)) return [];
       const earliestEpochMs =
         operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
       const cause = { cause: "failed", operation, text: failure, earliestEpochMs } as const;

@@ -68,7 +68,16 @@ function Failed({ operation: failed }: { operation: FailedOperation }) {
   );
 }
 
-function countText({ count, threshold = 0 }: Failure): string {
+const RETRIES = {
+  scheduled: "Next retry: ",
+  running: "The start is being retried.",
+  held: "The start is retried once it is possible without interrupting a service.",
+  standby: "The start is retried when this node is needed.",
+};
+
+function countText({ count, threshold = 0, retry }: Failure) {
+  if (retry?.nextEpochMs !== undefined) return [RETRIES.scheduled, <Time key="time" epochMs={retry.nextEpochMs} />];
+  if (retry !== undefined) return RETRIES[retry.state];
   if (count >= UNTIL_CLEANUP) return "It is banned from this node. Fix the cause, then clean it up.";
   return `${counted(count, "failure")} on this node${threshold > 0 ? `; it is banned from it at ${threshold}` : ""}.`;
 }

@@ -33,6 +33,8 @@ export interface PendingPlan {
   readonly reason: string;
   readonly sinceMs: number;
   readonly epochMs: number;
+  /** The plan only answers a question, and is never run (retry-trials.ts). */
+  readonly isTrial?: true;
 }
 
 export class BackgroundPlan {

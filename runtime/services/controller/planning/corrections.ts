@@ -101,7 +101,7 @@ export function runsNowhere(cib: Element, resource: string): boolean {
   return !nodeStates(cib).some((state) => isHealthyOn(cib, idOf(state), resource));
 }
 
-export function clearingEdits(cib: Element, { nodeId, resource }: Failure): CibEdit[] {
+export function clearingEdits(cib: Element, { nodeId, resource }: Pick<Failure, "nodeId" | "resource">): CibEdit[] {
   return [...clearFailureEdits(cib, nodeId, resource), ...forgetFailureEdits(cib, nodeId, resource)];
 }
 

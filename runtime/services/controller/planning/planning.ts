@@ -6,6 +6,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
+import { isRetrying } from "../../../model/records/retries.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import type { Guarded } from "../../observers.ts";
 import { admittedNodes } from "../../roster/admission.ts";
@@ -30,11 +31,12 @@ import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan
 import { Corrections } from "./corrections.ts";
 import { DataBindings } from "./data-bindings.ts";
 import { withFormerContainers } from "./former-containers.ts";
-import { LateDisks } from "./late-disks.ts";
 import { MoveTargets } from "./move-targets.ts";
 import { NewResources } from "./new-resources.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
 import { Related } from "./related.ts";
+import { Retries } from "./retries.ts";
+import { DISTURBING } from "./retry-trials.ts";
 import { publishRollouts } from "./rollouts.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
@@ -102,7 +104,7 @@ export class Planning {
   readonly #background = new BackgroundPlan();
   readonly #newResources = new NewResources();
   readonly #corrections = new Corrections();
-  readonly #lateDisks = new LateDisks();
+  readonly #retries = new Retries();
   readonly #bindings = new DataBindings();
   #tookMs = 0;
   #count = 0;
@@ -145,7 +147,8 @@ export class Planning {
   }
 
   deadlineMs(nowMs: number): number | undefined {
-    const planAt = this.#throttle.reason === undefined ? undefined : (this.#againMs ?? this.#deps.startupUntilMs());
+    const isDue = this.#throttle.reason !== undefined;
+    const planAt = isDue ? (this.#againMs ?? this.#deps.startupUntilMs()) : this.#retries.deadlineMs;
     const deadlines = [this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, this.#newResources.deadlineMs, planAt];
     return this.#background.deadlineMs ?? earliest(...deadlines, this.#bindings.deadlineMs);
   }
@@ -198,7 +201,7 @@ export class Planning {
     this.#background.settled();
     this.#newResources.clear();
     this.#corrections.clear();
-    this.#lateDisks.clear();
+    this.#retries.clear();
     this.#bindings.clear();
     this.targets = new MoveTargets();
     this.#recheckAtMs = undefined;
@@ -222,7 +225,11 @@ export class Planning {
     const { engine } = this.#deps;
     this.#background.pending = undefined;
     const isStale = this.#throttle.reason !== undefined;
-    if (plan !== undefined && context !== undefined && !isStale) {
+    const isValid = plan !== undefined && context !== undefined && !isStale;
+    if (pending.isTrial) {
+      if (isValid) this.#retries.judge(plan.graph, context);
+      else this.#retries.abandon();
+    } else if (isValid) {
       this.#begin(plan, pending, context);
       this.#execute(context);
     } else if (plan?.graph.synapses.length === 0 && engine.run === undefined) {
@@ -264,11 +271,24 @@ export class Planning {
       else if (engine.isStalled) this.#planAhead();
       // True: the cluster is idle.
       if (this.isIdle) this.#corrections.reconcile(context, true);
-      if (this.isIdle) this.#lateDisks.reconcile(context);
       if (this.isIdle) this.#bindings.reconcile(context, true);
+      if (this.#throttle.reason === undefined) this.#retryFailedStarts(context);
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
+  }
+
+  /** Makes the trial plans that the retries ask for, until a ban is lifted or a trial goes to the background. */
+  #retryFailedStarts(context: ControllerContext): void {
+    const retries = this.#retries;
+    retries.reconcile(context, { plan: this.#count, running: this.#deps.engine.run?.graph, isIdle: this.isIdle });
+
+    const { nowMs: sinceMs, epochMs } = context;
+    for (let cib = retries.nextTrial(context); cib !== undefined; cib = retries.nextTrial(context)) {
+      const plan = this.#schedule({ cib, reason: "a retry is due", sinceMs, epochMs, isTrial: true }, context);
+      if (plan === undefined) return;
+      retries.judge(plan.graph, context);
+    }
   }
 
   #execute(context: ControllerContext, isWanted: (action: GraphAction) => boolean = () => true): void {
@@ -319,14 +339,22 @@ export class Planning {
     this.#corrections.reconcile(context, false);
     describeOrphans(context);
 
+    const wanted = { cib: withKeptServicesProbed(context), reason, sinceMs: context.nowMs, epochMs: context.epochMs };
+    const plan = this.#schedule(wanted, context);
+    if (plan === undefined) this.#throttle.clear();
+    else this.#begin(plan, wanted, context);
+  }
+
+  /** Runs the scheduler. Undefined if it runs in the background, and `planned` gets the result. */
+  #schedule(wanted: Omit<PendingPlan, "id">, context: ControllerContext): Plan | undefined {
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
-    const cib = withKeptServicesProbed(context);
-    const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
+    const { cib } = wanted;
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
-    if (this.#background.isAllowed && plansInBackground?.(cib) === true) {
-      this.#throttle.clear();
-      context.emit({ type: "plan", id: this.#background.request(wanted), cib, nowEpochSeconds });
-    } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, context);
+    if (!this.#background.isAllowed || plansInBackground?.(cib) !== true)
+      return schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes });
+
+    context.emit({ type: "plan", id: this.#background.request(wanted), cib, nowEpochSeconds });
+    return undefined;
   }
 
   /** Adds the controller's own changes to a plan, and begins it as the next transition. */
@@ -353,12 +381,12 @@ export class Planning {
     if (publishRollouts(plan, context)) this.#followUps = 0;
     this.#deps.loops?.run((loops) => loops.planned(graph, this.#deps.engine.pendingOperations, context));
     if (graph.synapses.length === 0) clearPlacements(context);
-    else if (!continuesProbing) {
+    else if (!continuesProbing && !isMereRetry(graph, context)) {
       const text = formatTransition(graph, this.#count, reason);
       context.report({ kind: "transition", code: "begins", text, severity: "info" });
     }
 
-    const actionIds = disturbingActions(graph);
+    const actionIds = disturbingActions(graph, context).map(({ id }) => id);
     const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
     this.#unexplained = actionIds.length === 0 ? undefined : { plan: disturbing, actionIds };
   }
@@ -422,10 +450,20 @@ function emptyIfDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
 }
 
-function disturbingActions({ synapses }: TransitionGraph): number[] {
-  return synapses.flatMap(({ action }) =>
-    action.kind !== "pseudo" && DISTURBING.has(action.operation) ? action.id : [],
+/** The stop after a failed retry does not count, because nothing was running. */
+function disturbingActions({ synapses }: TransitionGraph, context: ControllerContext): GraphAction[] {
+  return synapses
+    .map(({ action }) => action)
+    .filter((action) => action.kind !== "pseudo" && DISTURBING.has(action.operation) && !isOfRetry(action, context));
+}
+
+/** Whether a transition serves a retry and disturbs nothing. It is not logged, because retries may go on for days. */
+function isMereRetry(graph: TransitionGraph, context: ControllerContext): boolean {
+  return (
+    graph.synapses.some(({ action }) => isOfRetry(action, context)) && disturbingActions(graph, context).length === 0
   );
 }
 
-const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "stonith"]);
+function isOfRetry({ node, primitive }: GraphAction, { writer }: ControllerContext): boolean {
+  return isRetrying(writer.working, node, primitive?.id);
+}

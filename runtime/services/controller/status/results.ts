@@ -150,7 +150,7 @@ export function clearFailureEdits(
   const edits: CibEdit[] = [];
   for (const pair of transientPairs(cib, nodeId)) {
     const name = pair.attributes["name"] ?? "";
-    const match = /^(?:fail-count|last-failure|systole-crashes)-([^#]+)(?:#(.*))?$/.exec(name);
+    const match = /^(?:fail-count|last-failure|systole-crashes|systole-retry)-([^#]+)(?:#(.*))?$/.exec(name);
     if (match === null || (resource !== undefined && match[1] !== resource)) continue;
     if (operation !== undefined && match[2] !== operation) continue;
     const edit = attributeEdit(cib, nodeId, name, null);

@@ -3,13 +3,10 @@
 
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
+import { BACKOFF_FIRST_MS, BACKOFF_RESET_MS } from "../../../model/records/retries.ts";
 import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 
-/** Delay after the second failure. */
-export const RETRY_FIRST_MS = 250;
-export const RETRY_MAX_MS = 30_000;
-/** The failure count resets after this time without a failure. */
-const RESET_AFTER_MS = 120_000;
+const MAX_PAUSE_MS = 30_000;
 
 /** The operations that are delayed after any failure of the resource. Others are delayed only if they have failed. */
 const RECOVERY = new Set(["start", "promote", "migrate_to", "migrate_from"]);
@@ -29,14 +26,14 @@ export class OperationRetries {
   failed({ node, operation }: OperationResult, nowMs: number): void {
     const key = `${node} ${operation.resource.id}`;
     let state = this.#backoffs.get(key);
-    if (state === undefined || nowMs - state.lastMs > RESET_AFTER_MS) {
+    if (state === undefined || nowMs - state.lastMs > BACKOFF_RESET_MS) {
       state = { actions: new Set(), failures: 0, lastMs: nowMs, notBeforeMs: nowMs };
       this.#backoffs.set(key, state);
     }
     state.actions.add(operation.action);
     state.failures += 1;
     state.lastMs = nowMs;
-    const pauseMs = state.failures < 2 ? 0 : backoff(state.failures - 2, RETRY_FIRST_MS, RETRY_MAX_MS);
+    const pauseMs = state.failures < 2 ? 0 : backoff(state.failures - 2, BACKOFF_FIRST_MS, MAX_PAUSE_MS);
     state.notBeforeMs = nowMs + pauseMs;
   }
 

@@ -157,7 +157,9 @@ test(
   "a failed start makes the rest of a move unplanned, until an operator gives the service up",
   options,
   async (t) => {
-    const { cluster, watch, record, incidents } = await witnessedCluster(t, { nodes: 2, resources: { web } });
+    // The threshold rules out a retry.
+    const resources = { web: { ...web, meta: { "migration-threshold": "1" } } };
+    const { cluster, watch, record, incidents } = await witnessedCluster(t, { nodes: 2, resources });
     cluster.fail("web", "start");
     await cluster.standby("n2");
     await watch(10_000);
