@@ -109,7 +109,7 @@ function formatNodesStopped(node: string, left: readonly LeftRunning[], startAga
       ? "You can power off the machines."
       : `Before you power off the machines, stop these services by hand: ${leftRunningText(left)}.`;
   const back = startAgain
-    ? "The services start automatically when all nodes are back."
+    ? "The services start automatically when all nodes are back, or after five minutes with quorum."
     : 'When the nodes are back, "systole cluster start" starts the services where they were.';
   return `${node} has stopped, and all other nodes are stopping. ${power} ${back}`;
 }

@@ -6,8 +6,10 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
-import { configSection } from "../cib/sections.ts";
+import { configSection, configuredNode } from "../cib/sections.ts";
+import { nodeState, nodeStates } from "../cib/status-section.ts";
 import { isTrue } from "../values/text.ts";
+import { listed } from "../values/wording.ts";
 
 /** The id of that property set, and the prefix of all related ids. */
 export const HOLD = "systole-cluster-stop";
@@ -29,6 +31,12 @@ export const NOTES = {
   /** The names of all remote nodes on which nothing was left running. */
   emptyRemotes: "systole-remote-nodes-empty",
 } as const;
+
+/**
+ * An attribute of each member's <node_state> while the cluster waits for missing nodes: when the services start without
+ * them, in ISO 8601. It is in the status, so that it outlasts a coordinator, but not another power cut.
+ */
+export const STARTS_AT = "systole-starts-at";
 
 export function propertySets(cib: Element): readonly Element[] {
   return childrenNamed(configSection(cib, "crm_config"), "cluster_property_set");
@@ -94,11 +102,37 @@ export function cleanlyStoppedIncarnation(cib: Element, id: string): number | un
 }
 
 /**
- * True if automatic start was requested and all previous nodes are back. A member is back once it has a later
- * incarnation than at the stop.
+ * The ids of the members and remote nodes that the automatic start waits for. Undefined if that start was not
+ * requested, or the stop is not over: a member still runs in the incarnation that it had at the stop.
  */
-export function isDueToStart(cib: Element, incarnationOf: (id: number) => number | undefined): boolean {
-  if (!isTrue(noteOf(cib, "startAgain")) || missingRemoteNodes(cib).length > 0) return false;
-  const incarnations = incarnationsIn(cib, "nodes");
-  return incarnations.length > 0 && incarnations.every(([id = 0, before = 0]) => (incarnationOf(id) ?? 0) > before);
+export function awaitedNodes(
+  cib: Element,
+  incarnationOf: (id: number) => number | undefined,
+): readonly string[] | undefined {
+  if (!isTrue(noteOf(cib, "startAgain"))) return undefined;
+
+  const members = incarnationsIn(cib, "nodes").map(([id = 0, before = 0]) => ({ id, before, now: incarnationOf(id) }));
+  const isStopping = members.some(({ before, now }) => now !== undefined && now <= before);
+  const missing = members.filter(({ now }) => now === undefined).map(({ id }) => `${id}`);
+  return isStopping || missing.length === members.length ? undefined : [...missing, ...missingRemoteNodes(cib)];
+}
+
+/** The recorded value of `STARTS_AT`. */
+export function startTimeOf(cib: Element): string | undefined {
+  if (holdOf(cib) === undefined) return undefined;
+  return nodeStates(cib).find(({ attributes }) => STARTS_AT in attributes)?.attributes[STARTS_AT];
+}
+
+export function formatNodeIds(cib: Element, ids: readonly string[]): string {
+  return listed(ids.map((id) => configuredNode(cib, id)?.attributes["uname"] ?? id));
+}
+
+/** Says for which nodes the automatic start waits, and until when. Undefined unless it waits. */
+export function formatStartWait(cib: Element): string | undefined {
+  const until = startTimeOf(cib);
+  if (until === undefined) return undefined;
+
+  const members = nodesBefore(cib).filter((id) => nodeState(cib, id)?.attributes[STARTS_AT] === undefined);
+  const names = formatNodeIds(cib, [...members, ...missingRemoteNodes(cib)]);
+  return `the cluster was stopped, and waits for ${names || "its nodes"} until ${until}`;
 }

@@ -10,7 +10,7 @@ import { unmanages } from "../cib/resource-settings.ts";
 import { isResource } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
-import { HOLD, holdOf } from "../records/cluster-stop.ts";
+import { formatStartWait, HOLD, holdOf } from "../records/cluster-stop.ts";
 import { handoverId } from "../records/handover.ts";
 import { lifetimeOf } from "../records/lifetimes.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
@@ -41,7 +41,8 @@ function withEnd(override: Override, cib: Element): Override {
 
 function stoppedCluster(cib: Element): Override[] {
   const hold = holdOf(cib);
-  const text = "managed services are kept stopped by a stop of the cluster";
+  const wait = formatStartWait(cib);
+  const text = wait ? `${wait}; then its services start` : "managed services are kept stopped by a stop of the cluster";
   return hold === undefined ? [] : [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
 }
 

@@ -3,6 +3,7 @@
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
+import { formatStartWait } from "../../model/records/cluster-stop.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { isLeaf } from "../../model/status/kinds.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
@@ -15,7 +16,9 @@ import type { Outage } from "./outage-tracker.ts";
 export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinutes: ZoneOffset = 0): Steps<Outage[]> {
   const configuration = configurationAt(cib, momentAt(epochMs, zoneMinutes));
   const { maintenance, stopAll } = propertiesIn(configuration);
-  if (stopAll) return [];
+  // After `cluster stop --start-again`, the services should run as soon as the cluster is back.
+  const wait = formatStartWait(cib);
+  if (stopAll && wait === undefined) return [];
 
   const { resources } = yield* statusSteps(cib, standing, { epochMs, zoneMinutes });
   const { primitives } = yield* Configured.of(configuration);
@@ -33,7 +36,7 @@ export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinute
 
     // If only unmanaged primitives are down, the entry is marked, and neither begins an outage nor ends one.
     const reason = maintenance ? undefined : reasonOf(resource, managed, primitives);
-    if (reason !== undefined) return [{ resource: resource.id, reason }];
+    if (reason !== undefined) return [{ resource: resource.id, reason: wait ? `${reason}; ${wait}` : reason }];
 
     const unmanaged = reasonOf(resource, enabled, primitives);
     return unmanaged === undefined ? [] : [{ resource: resource.id, reason: unmanaged, isUnmanaged: true }];

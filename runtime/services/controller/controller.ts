@@ -38,6 +38,7 @@ import { OpenIncarnations } from "./fencing/incarnations.ts";
 import { RejoinGrace } from "./fencing/rejoin-grace.ts";
 import { type ControllerInput, INTERRUPTING } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
+import { ClusterRestart } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { withDoubt } from "./maintenance/restarted.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
@@ -79,6 +80,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #fences: Fences;
   readonly #admission: Admission;
   readonly #newPlugins = new NewPlugins();
+  readonly #clusterRestart = new ClusterRestart();
   readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   readonly #rejoinGrace: RejoinGrace;
@@ -163,6 +165,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#awaitsStorageRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
       this.#writer?.deadlineMs,
       this.#engine.ownership.deadlineMs,
+      this.#clusterRestart.deadlineMs,
       this.#takeoverGrace.deadlineMs(this.#nowMs),
     );
   }
@@ -355,6 +358,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#writer = undefined;
     this.#engine.clear();
     this.#planning.clear();
+    this.#clusterRestart.clear();
     this.#loops?.run((loops) => loops.clear());
     this.#fences.giveUpRequests();
   }
@@ -474,6 +478,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     // A leaving node's attributes are saved first, because the node loses them when it is marked down.
     recordKeptStates(context);
     this.#syncNodeStates(context);
+    this.#clusterRestart.reconcile(context);
     restoreAttributes(context);
     this.#newPlugins.reprobe(context);
     dropObsoleteSeries(context);

@@ -13,7 +13,6 @@ import type { Admission } from "./fencing/admission.ts";
 import { endsByItself, lastBootEdits } from "./fencing/cut-off.ts";
 import type { Fences } from "./fencing/fences.ts";
 import type { OpenIncarnations } from "./fencing/incarnations.ts";
-import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { nodeStateEvent, restartEvent } from "./status/node-state-events.ts";
 import { type ConfiguredNode, INCARNATION, nodeStateUpdate } from "./status/node-states.ts";
 import { abandonedLockEdits } from "./status/shutdown-locks.ts";
@@ -43,7 +42,6 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
   if (missing.length > 0) context.writer.write(missing);
   if (context.primary) context.writer.write(survivingHalfEdits(context.writer.working, quorumState));
   if (context.primary) reconcileVoters(context.config, committed, quorumState, context);
-  if (context.primary) restartServicesIfDue(context);
   fences.markCutOff(context);
 
   const moment = momentAt(context.epochMs, context.config.timeZoneOffsetMinutes);

@@ -8,8 +8,11 @@ import { test } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
-import { Cluster } from "./cluster.ts";
+import { holdOf, startTimeOf } from "../../../runtime/model/records/cluster-stop.ts";
+import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
+import { formatInstant } from "../../../runtime/model/values/iso8601.ts";
+import { MISSING_NODES_WAIT_MS } from "../../../runtime/services/controller/maintenance/cluster-restart.ts";
+import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
 const DAY_MS = 24 * 3_600_000;
@@ -28,13 +31,16 @@ function editsOf(result: EditResult): readonly CibEdit[] {
 }
 
 /** Runs services on nodes that the configuration alone would not choose. */
-function scattered(nodes: number, count = nodes): Cluster {
+function scattered(nodes: number, alerts = ""): Cluster {
   const primitives = SERVICES.map((id) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`);
   const power = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
   const options = `<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="o-s" name="startup-fencing" value="true"/></cluster_property_set></crm_config><nodes/>`;
   const order = `<constraints><rsc_order id="order" first="a" then="b"/></constraints>`;
-  const cluster = new Cluster(nodes, `${options}<resources>${power}${primitives.join("")}</resources>${order}`);
-  const ids = Array.from({ length: count }, (_, at) => at + 1);
+  const cluster = new Cluster(
+    nodes,
+    `${options}<resources>${power}${primitives.join("")}</resources>${order}${alerts}`,
+  );
+  const ids = Array.from({ length: nodes }, (_, at) => at + 1);
   cluster.start(...ids);
   cluster.view(ids);
   cluster.run(SETTLE_MS);
@@ -158,6 +164,88 @@ test("the services start by themselves when the last node is back, if that was a
   cluster.run(60_000);
   assert.deepEqual(places(cluster), before);
   assert.equal(holdOf(cluster.node(1).machine.cib), undefined);
+});
+
+const PAGER = `<alerts><alert id="pager" path="systole:webhook"><meta_attributes id="pager-meta">
+  <nvpair id="pager-failures" name="failures-only" value="true"/></meta_attributes></alert></alerts>`;
+
+/** Stops the cluster, and boots only these nodes. */
+function partlyBack(cluster: Cluster, ids: readonly number[], startsAgain = true): Cluster {
+  stopAll(cluster, startsAgain);
+  for (const id of ids) cluster.boot(id);
+  cluster.view(ids);
+  return cluster;
+}
+
+const running = (cluster: Cluster) => SERVICES.filter((id) => cluster.where(id).length === 1);
+
+test("with quorum, the automatic start waits five minutes and alerts, and then starts without a fence", () => {
+  const cluster = partlyBack(scattered(3, PAGER), [1, 2]);
+  const onMs = cluster.nowMs;
+  const down: unknown[] = [];
+  cluster.onAlertCall = (_, { alert }) => void (alert.kind === "resource" && !alert.ok && down.push(alert.resource));
+
+  cluster.run(MISSING_NODES_WAIT_MS - SETTLE_MS);
+  assert.deepEqual([running(cluster), down.filter((id) => id === "a")], [[], ["a"]]);
+  const until = formatInstant(Math.ceil((EPOCH_MS + onMs + MISSING_NODES_WAIT_MS) / 1000));
+  assert.match(leftBehind(cluster.node(2).machine.cib, 0)[0]?.text ?? "", new RegExp(` n3 .*${until}`));
+
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual(running(cluster), SERVICES);
+  assert.equal(cluster.whenEvent({ kind: "fence" }, onMs), undefined);
+  assert.doesNotMatch(cluster.xml(1), /systole-cluster-stop|systole-starts-at/);
+});
+
+test("the next coordinator continues the wait for missing nodes", () => {
+  const cluster = partlyBack(scattered(5), [1, 2, 3, 4]);
+  cluster.run(MISSING_NODES_WAIT_MS / 2);
+  const until = startTimeOf(cluster.node(2).machine.cib);
+  cluster.kill(1);
+  cluster.view([2, 3, 4]);
+  cluster.run(MISSING_NODES_WAIT_MS / 2 - SETTLE_MS);
+  assert.deepEqual([running(cluster), startTimeOf(cluster.node(2).machine.cib)], [[], until]);
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual(running(cluster), SERVICES);
+});
+
+test("the wait for missing nodes begins again after another power cut, and ignores a step of the clock", () => {
+  const cluster = partlyBack(scattered(3), [1, 2]);
+  cluster.run(MISSING_NODES_WAIT_MS / 2);
+  for (const id of [1, 2]) cluster.kill(id);
+  cluster.run(DAY_MS);
+  for (const id of [1, 2]) cluster.boot(id);
+  cluster.view([1, 2]);
+  cluster.run(SETTLE_MS);
+  for (const id of [1, 2]) cluster.input(id, { type: "wall-clock", epochMs: EPOCH_MS + cluster.nowMs + DAY_MS });
+  cluster.run(MISSING_NODES_WAIT_MS - 2 * SETTLE_MS);
+  assert.deepEqual(running(cluster), []);
+  cluster.run(2 * SETTLE_MS);
+  assert.deepEqual(running(cluster), SERVICES);
+});
+
+test("nothing starts by itself after a plain stop, without quorum, or before the nodes have exited", () => {
+  const stopping = scattered(3);
+  change(stopping, 1, editsOf(holdEdits(stopping.node(1).machine.cib, true)));
+  stopping.kill(3);
+  stopping.view([1, 2]);
+
+  for (const cluster of [partlyBack(scattered(3), [1, 2], false), partlyBack(scattered(2), [1]), stopping]) {
+    cluster.run(2 * MISSING_NODES_WAIT_MS);
+    assert.deepEqual([running(cluster), startTimeOf(cluster.node(1).machine.cib)], [[], undefined]);
+  }
+});
+
+test("a missing node that has not stopped cleanly is fenced before the automatic start", () => {
+  const cluster = scattered(3);
+  change(cluster, 1, editsOf(holdEdits(cluster.node(1).machine.cib, true)));
+  for (const id of [1, 2, 3]) cluster.kill(id);
+  for (const id of [1, 2]) cluster.boot(id);
+  cluster.view([1, 2]);
+  const onMs = cluster.nowMs;
+  cluster.run(MISSING_NODES_WAIT_MS + 60_000);
+  assert.deepEqual(running(cluster), SERVICES);
+  const fencedMs = cluster.whenDone({ action: "power-off", node: "n3" }, onMs) ?? Number.POSITIVE_INFINITY;
+  assert.ok(fencedMs < (cluster.whenDone({ action: "start" }, onMs) ?? 0));
 });
 
 test("a node that never comes back is not fenced: it stopped with all others, and its fence device may have no power", () => {

@@ -72,7 +72,7 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop, start
     "systole cluster stop --keep-nodes",
   ])
     .option("--keep-nodes", "stop only the services; the nodes keep running")
-    .option("--start-again", "start the services automatically when all nodes are back")
+    .option("--start-again", "start the services when all nodes are back, or after five minutes with quorum")
     .option("--force", "stop even if unmanaged services keep running")
     .runs(handlers, "runStop"),
   planVerb("start", "start all services where they were before the cluster was stopped", [

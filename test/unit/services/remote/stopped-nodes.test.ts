@@ -19,6 +19,7 @@ import { erasEdit } from "../../../../runtime/model/records/eras.ts";
 import { remoteStopOf } from "../../../../runtime/model/records/kept-state.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
+import { MISSING_NODES_WAIT_MS } from "../../../../runtime/services/controller/maintenance/cluster-restart.ts";
 import { configuration, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const LONG_MS = 150_000;
@@ -96,6 +97,15 @@ test("a stopped cluster starts again when its remote node is back", () => {
   cluster.cut.clear();
   cluster.run(2 * SETTLE_MS);
   assert.deepEqual([cluster.where("web"), cluster.count({ action: "start", resource: "web" })], [["r1"], 2]);
+});
+
+test("a stopped cluster starts again without a remote node that stays away, and does not fence it", () => {
+  const cluster = stoppedCluster(true);
+  cluster.run(MISSING_NODES_WAIT_MS / 2);
+  assert.deepEqual(cluster.where("web"), []);
+  cluster.run(MISSING_NODES_WAIT_MS);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+  assert.equal(fences(cluster), 0);
 });
 
 test("a stopped cluster that starts without its remote node neither waits for it nor fences it", () => {
