@@ -1,8 +1,8 @@
 // The codes of events and of the node's log lines. Scripts match on them, because texts may be reworded.
 //
 // To add a code, list it here. Never remove or rename one that was released: test/golden/codes/ records those. An event
-// may also carry a code of error-codes.ts. Events of operations are named after the operation instead: NAME, NAME-done
-// and NAME-failed.
+// may also carry a code of error-codes.ts. Events of operations are named after the operation instead: NAME, NAME-done,
+// NAME-failed and start-cancelled.
 
 import type { ErrorCode } from "./error-codes.ts";
 

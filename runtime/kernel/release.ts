@@ -40,6 +40,8 @@ export const FEATURES = {
   unaskedForce: 9,
   /** The bundled plugins have the parameters that accept an unsafe setting. */
   acceptingParameters: 9,
+  /** A node cancels a start on request, and a coordinator stops a resource whose start was cancelled. */
+  cancelledStarts: 9,
   /** `degradedBy` in the report of a monitor. */
   degradationCauses: 9,
   /** `doubt` in the outcome of an agent's call, and its mark in a result and in the operation history. */

@@ -3,6 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize, sortInPlace } from "../../kernel/objects.ts";
+import { OCF } from "../cib/ocf-codes.ts";
 import { leadingInteger } from "../values/score.ts";
 
 /** The last result of one operation on one node. */
@@ -139,9 +140,19 @@ export function isMigration(operation: string): boolean {
   return operation === "migrate_to" || operation === "migrate_from";
 }
 
-/** Whether an entry says something about the state of the resource. Notifications and cancellations do not. */
-export function isTelling({ operation, status }: Entry): boolean {
-  return operation !== "notify" && operation !== "cancel" && status !== STATUS.cancelled;
+/** A start that the cluster has broken off. That is no failure, but it leaves the state of the service unknown. */
+export function isCancelledStart({
+  operation,
+  status,
+  result,
+}: Pick<Entry, "operation" | "status" | "result">): boolean {
+  return operation === "start" && status === STATUS.cancelled && result === OCF.unknown;
+}
+
+/** Whether an entry says something about the state of the resource. Notifications and other cancellations do not. */
+export function isTelling(entry: Entry): boolean {
+  const { operation, status } = entry;
+  return operation !== "notify" && operation !== "cancel" && (status !== STATUS.cancelled || isCancelledStart(entry));
 }
 
 export function isAssumed({ element }: Pick<Entry, "element">): boolean {

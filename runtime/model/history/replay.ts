@@ -23,7 +23,7 @@ export interface Replay {
   role: Role;
   /** Some entry tells whether it is active. */
   known: boolean;
-  /** The most severe failure that has not been recovered from. */
+  /** The most severe failure that has not been recovered from, or a cancelled start, which needs a stop too. */
   failed: { readonly entry: Entry; readonly recovery: Recovery } | undefined;
   /** The last failure that the policy ignores. */
   ignored: Entry | undefined;
@@ -84,6 +84,7 @@ export function replay(entries: readonly Entry[], policy: Policy): Readonly<Repl
     if (verdict === "pending") applyPending(state, entry);
     else if (verdict === "unknown") applyEffect(state, "Stopped");
     else if (verdict === "succeeded") applySuccess(state, entry);
+    else if (verdict === "cancelled") applyCancelled(state, entry);
     else if (policy.hasExpired(entry)) state.expired.push(entry);
     else if (verdict === "unusable") applyUnusable(state, entry);
     else applyFailure(state, entry, policy.recoveryOf(entry));
@@ -153,6 +154,13 @@ function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
   if (success.operation !== "monitor") return EFFECTS.has(success.operation);
   if (isMigration(failure.operation)) return isProbe(success);
   return failure.operation === "monitor" && failure.intervalMs === success.intervalMs;
+}
+
+/** A cancelled start may have left anything running, so a stop has to follow, whatever on-fail says. */
+function applyCancelled(state: Replay, entry: Entry): void {
+  applyEffect(state, "Started");
+  state.degraded = undefined;
+  if (state.failed === undefined || !LASTING.has(state.failed.recovery)) state.failed = { entry, recovery: "restart" };
 }
 
 function applyUnusable(state: Replay, entry: Entry): void {

@@ -2,13 +2,14 @@
 // retry.
 
 import { isPlainState, OCF, withoutDegradation } from "../cib/ocf-codes.ts";
-import { type Entry, isAssumed, isProbe, STATUS } from "./entries.ts";
+import { type Entry, isAssumed, isCancelledStart, isProbe, STATUS } from "./entries.ts";
 
 /**
  * unusable: a probe found that the agent cannot work on the node, and so cannot have started anything.
  * unknown: a probe could not tell, on a node that has not started the resource.
+ * cancelled: the cluster has broken off a start.
  */
-export type Verdict = "pending" | "succeeded" | "unusable" | "unknown" | "failed";
+export type Verdict = "pending" | "succeeded" | "cancelled" | "unusable" | "unknown" | "failed";
 
 /** Where a failure makes a retry pointless: on its node, or on all nodes. */
 export type Scope = "node" | "cluster";
@@ -51,6 +52,7 @@ export function plainResult({ result }: Entry): number {
  */
 export function verdictOf(entry: Entry, managed: boolean): Verdict {
   if (entry.status === STATUS.pending) return "pending";
+  if (isCancelledStart(entry)) return "cancelled";
 
   const result = plainResult(entry);
   if (result === OCF.unknown && isAssumed(entry)) return "unknown";

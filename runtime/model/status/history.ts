@@ -6,7 +6,7 @@ import { OCF, ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
 import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../fencing/waits.ts";
 import { doubtOf } from "../history/doubts.ts";
-import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
+import { type Entry, entriesOf, isCancelledStart, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
 import { sparedProgress } from "../history/stop-rules.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
@@ -93,12 +93,14 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
   const unknown = seenRole === "Stopped" && !isStarting ? state.unknown : undefined;
   const degraded = unknown ?? state.degraded;
+  const isCancelled = state.failed !== undefined && isCancelledStart(state.failed.entry);
+  const underWay = pending?.operation ?? (isCancelled ? "stop" : undefined);
   const activity: Activity = {
     node,
     role: isStarting ? running(context) : seenRole,
     ...(id === base ? {} : { instance: id }),
-    ...given({ pending: pending && PENDING[pending.operation] }),
-    failed: state.failed !== undefined,
+    ...given({ pending: underWay && PENDING[underWay] }),
+    failed: state.failed !== undefined && !isCancelled,
     ...given({ degraded: degraded && (degraded.element.attributes["exit-reason"] ?? "") }),
     ...(degraded && doubtOf(degraded.element) === "uncallable" && { degradedBy: ["uncallable"] }),
     ...(unknown && { unknown: true }),

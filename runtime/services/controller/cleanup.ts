@@ -10,7 +10,7 @@ import { implicitResource, recordedIds } from "../../model/cib/implicit-resource
 import { baseId, isResource } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { entriesOf, historiesOf, isCancelledStart } from "../../model/history/entries.ts";
 import { endSeriesEdits, type FenceSeries } from "../../model/records/fence-loops.ts";
 import { isLocked } from "../../model/records/shutdown-lock.ts";
 import { compareText } from "../../model/values/text.ts";
@@ -102,7 +102,9 @@ function cleanUpNode(
   const staying = new Set(isAway ? running : []);
   // A release also covers a record whose probe is still to come.
   const unobserved = release && !isAway ? unobservedOn(cib, id).map((resource) => resource.id) : [];
-  const forgotten = [...historiesOf(nodeState(cib, id)).map(idOf), ...unobserved].filter(
+  // A probe cannot stand in for the stop after a cancelled start.
+  const histories = historiesOf(nodeState(cib, id)).filter((history) => release || !awaitsStop(history));
+  const forgotten = [...histories.map(idOf), ...unobserved].filter(
     (resource) => isWanted(resource) && !staying.has(resource),
   );
 
@@ -117,6 +119,7 @@ function cleanUpNode(
     ...running
       .filter(isProbed)
       .flatMap((resource) => historyOf(cib, id, resource) ?? [])
+      .filter((history) => release || !awaitsStop(history))
       .map((history) => reportEdit(id, history)),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
     // Only a cleanup that names the node releases its shutdown locks.
@@ -131,6 +134,10 @@ function cleanUpNode(
     edits,
     skipped: [`Not ${release ? "released" : "probed again"}: ${kept}, because ${node.name} is offline.`],
   };
+}
+
+function awaitsStop(history: Element): boolean {
+  return entriesOf(history).some(isCancelledStart);
 }
 
 /** The primitives of a resource, implicit ones included. An orphan stands for itself. */

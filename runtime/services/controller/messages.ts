@@ -35,6 +35,8 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const { operation } = result;
   const subject = operation.resource.id;
   const tookMs = Math.round(result.execTimeMs);
+  if (result.status === "cancelled")
+    return `${operation.action} of ${subject} on ${node} was cancelled${detail(result)}`;
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
   if (operation.action === "monitor" && isUncalled(result))
     return `${subject} is not monitored on ${node}. ${result.reason}`;
@@ -56,6 +58,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
 /** The reason for a replan after an unexpected result. */
 export function formatReplanReason(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
+  if (result.status === "cancelled") return `${action} of ${resource.id} on ${node} was cancelled`;
   if (isFoundUnknown(result)) return `a probe could not tell whether ${resource.id} runs on ${node}`;
   return isFoundActive(result) ? `a ${formatProbe(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
 }

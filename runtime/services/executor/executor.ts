@@ -12,7 +12,7 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { compareText } from "../../model/values/text.ts";
 import { type AgentOutcome, CRASH_PROBE } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import { isProbeOperation, type Operation } from "../operation.ts";
+import { hasNotRun, isProbeOperation, type Operation } from "../operation.ts";
 import { isConnection } from "../remote/messages.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
@@ -33,14 +33,15 @@ import {
 } from "./resource-state.ts";
 import { Results } from "./results.ts";
 import {
+  ABORTED,
   activates,
   activeAfter,
   asAgentOutcome,
+  ENDED_BEFORE,
   heldTooLong,
   immediateResult,
   NOT_PRIMARY,
   promotedAfter,
-  TARGET_LOST,
 } from "./rules.ts";
 import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "./run.ts";
 import { Timetable } from "./timetable.ts";
@@ -109,7 +110,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       case "operation-cancel":
         this.#noteMaintenance(input.resource);
         this.#recurring.cancel(this.#resources.get(input.resource), input.operationKey, nowMs);
-        this.#abortMigration(input.resource, input.operationKey, nowMs);
+        this.#cancel(this.#resources.get(input.resource), input.operationKey, nowMs);
         break;
       case "history-clear":
         this.#clear(input.resource, nowMs);
@@ -424,14 +425,21 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
-  /** Fails a running `migrate_to` that the coordinator has cancelled, because its target is lost. */
-  #abortMigration(resource: string, operationKey: string, nowMs: number): void {
-    const state = this.#resources.get(resource);
-    const operation = state?.running?.run.operation;
-    if (!state || operation?.action !== "migrate_to" || operation.operationKey !== operationKey) return;
+  /** Ends a start or a `migrate_to` that the coordinator has cancelled, whether it runs or is still queued. */
+  #cancel(state: ResourceState | undefined, operationKey: string, nowMs: number): void {
+    const queued = [state?.running?.queued, ...(state?.queue ?? [])].find(
+      (one) => one?.operation.operationKey === operationKey,
+    );
+    const exit = queued && ABORTED.get(queued.operation.action);
+    if (state === undefined || queued === undefined || exit === undefined) return;
 
     this.#busy.markDirty(state);
-    this.#expire(state, nowMs, TARGET_LOST);
+    if (queued === state.running?.queued) {
+      this.#expire(state, nowMs, exit);
+      return;
+    }
+    state.queue.splice(state.queue.indexOf(queued), 1);
+    this.#results.reportWithoutRun(state, queued.operation, ENDED_BEFORE, nowMs);
   }
 
   /** Ends the running operation at its deadline, or earlier with `earlyExit`, and aborts its call. */
@@ -439,7 +447,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { running } = state;
     assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
     if (running.held !== undefined) {
-      this.#end(state, heldTooLong(this.#obstacle), nowMs);
+      this.#end(state, earlyExit ?? heldTooLong(this.#obstacle), nowMs);
       return;
     }
 
@@ -463,7 +471,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
     const { operation } = running.queued;
     state.observed = operation.action === "notify" ? state.observed : observedAfter(operation, exit, nowMs);
-    if (exit.status !== "cancelled") {
+    if (!hasNotRun(exit)) {
       state.promoted = promotedAfter(state.promoted, operation, exit);
       state.active = activeAfter(state.active, operation, exit);
     }

@@ -6,7 +6,7 @@
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { ResourceIdentity } from "../calls.ts";
-import type { Operation } from "../operation.ts";
+import { hasNotRun, type Operation } from "../operation.ts";
 import { ACTIVATING, PROGRESS_NOTE } from "./history.ts";
 import type { ExitStatus } from "./ocf.ts";
 
@@ -23,7 +23,7 @@ export class ServiceProgress {
     const { action, intervalMs, resource, meta } = operation;
     const stage = this.#stages.get(resource.id) ?? "probe";
     const result = status === "done" ? withoutDegradation(rc) : undefined;
-    if (status === "cancelled") return operation;
+    if (hasNotRun({ rc, status })) return operation;
 
     if (ACTIVATING.has(action) && stage === "probe") this.#stages.set(resource.id, "start");
     if (action === "monitor" && (result === OCF.ok || result === OCF.promoted))

@@ -3,7 +3,7 @@
 
 import type { ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
-import type { Operation, OperationResult } from "../operation.ts";
+import { hasNotRun, type Operation, type OperationResult } from "../operation.ts";
 import { identityIn } from "../start-records/reported.ts";
 import type { ExecutorConfig, ExecutorEffect } from "./contract.ts";
 import { isRecorded, recordResult, withDoubt, withNotes } from "./history.ts";
@@ -67,8 +67,7 @@ export class Results {
       queueTimeMs: times.queueTimeMs,
     };
 
-    // A cancelled operation has changed nothing, so it leaves no history.
-    if (result.status !== "cancelled") {
+    if (!hasNotRun(result)) {
       state.history = recordResult(state.history, result, this.#config.name, this.#config.digest);
       if (isRecorded(operation)) this.#unobserved.delete(state.id);
     }

@@ -23,14 +23,18 @@ export function heldTooLong(obstacle: string | undefined): ExitStatus {
   return obstacle === undefined ? NOT_PRIMARY : { rc: OCF.genericError, status: "error", reason: obstacle };
 }
 
-/** A recurring operation was cancelled before its first result. */
+/** An operation was cancelled before it ran, or a recurring one before its first result. */
 export const ENDED_BEFORE: ExitStatus = {
   rc: OCF.genericError,
   status: "cancelled",
   reason: "ended before it had a first result",
 };
 
-export const TARGET_LOST: ExitStatus = { rc: OCF.genericError, status: "error", reason: "aborted: the target is lost" };
+/** The result of each action that the coordinator can cancel while it runs. */
+export const ABORTED: ReadonlyMap<string, ExitStatus> = new Map([
+  ["migrate_to", { rc: OCF.genericError, status: "error", reason: "aborted: the target is lost" }],
+  ["start", { rc: OCF.unknown, status: "cancelled", reason: "the resource was stopped, changed or deleted" }],
+]);
 
 /**
  * The result of an operation that needs no call. Only fence devices have such operations: a start and a recurring

@@ -66,6 +66,8 @@ export class Cluster implements PluginWorld {
   /** From now on, plans are computed in the background and take this long. */
   planMs: number | undefined;
   synchronousPlans = 0;
+  /** The level of the members in the next views. */
+  featureLevel: number = FEATURE_LEVEL;
   readonly nodes: FakeNode[];
   readonly lines: Line[] = [];
   readonly events: ClusterEvent[] = [];
@@ -197,7 +199,7 @@ export class Cluster implements PluginWorld {
     this.#viewNumber += 1;
     const members = ids.map((id) => {
       const { machine, incarnation } = this.node(id);
-      return { id, incarnation, featureLevel: FEATURE_LEVEL, ...machine.chain };
+      return { id, incarnation, featureLevel: this.featureLevel, ...machine.chain };
     });
     const before = this.nodes.filter((node) => node.incarnation > 0 && !ids.includes(node.id));
     for (const { id, incarnation } of before) {

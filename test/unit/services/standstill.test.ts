@@ -183,7 +183,7 @@ test("with quorum, the automatic start waits five minutes and alerts, and then s
   const cluster = partlyBack(scattered(3, PAGER), [1, 2]);
   const onMs = cluster.nowMs;
   const down: unknown[] = [];
-  cluster.onAlertCall = (_, { alert }) => void (alert.kind === "resource" && !alert.ok && down.push(alert.resource));
+  cluster.onAlertCall = (_, { alert }) => void (alert?.kind === "resource" && !alert.ok && down.push(alert.resource));
 
   cluster.run(MISSING_NODES_WAIT_MS - SETTLE_MS);
   assert.deepEqual([running(cluster), down.filter((id) => id === "a")], [[], ["a"]]);

@@ -3,6 +3,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
+import { recordedStatus, STATUS } from "../../../model/history/entries.ts";
 import type { PluginOutcome } from "../../../services/calls.ts";
 import { formatResult } from "../../../services/controller/messages.ts";
 import { isFailure } from "../../../services/executor/history.ts";
@@ -80,7 +81,7 @@ export function recordedSighting(history: Element, node: string, epochMs: number
   const [latest] = history.children
     .filter((entry) => callId(entry) > 0)
     .sort((one, other) => callId(other) - callId(one));
-  if (latest === undefined) return undefined;
+  if (latest === undefined || recordedStatus(latest) === STATUS.cancelled) return undefined;
 
   const { id: resource = "", class: agentClass } = history.attributes;
   const { operation = "", interval, "op-status": status, "exit-reason": reason = "" } = latest.attributes;

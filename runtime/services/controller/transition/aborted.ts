@@ -8,7 +8,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isNative } from "../../executor/ocf.ts";
 import { isVacated } from "../../footprint.ts";
-import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
+import { hasNotRun, type NodeKey, type Operation, type OperationResult } from "../../operation.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
@@ -21,8 +21,8 @@ function hasNotifications({ action, meta }: Operation): boolean {
  * Whether the post-notification is sent although this operation has failed. OCF scripts expect that, as under
  * Pacemaker. Native agents would take it as proof of success.
  */
-export function isNotifiedFailure({ operation, status }: OperationResult): boolean {
-  return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
+export function isNotifiedFailure(result: OperationResult): boolean {
+  return !hasNotRun(result) && hasNotifications(result.operation) && !isNative(result.operation.resource);
 }
 
 export class AbortedTransitions {

@@ -11,7 +11,7 @@ import type { NodeIncarnation } from "../../../kernel/messages.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
-import { isProbeOperation, type Operation, type OperationResult } from "../../operation.ts";
+import { hasNotRun, isProbeOperation, type Operation, type OperationResult } from "../../operation.ts";
 import { isConnection } from "../../remote/messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { cleanUp } from "../cleanup.ts";
@@ -32,6 +32,7 @@ import { forgetPendingEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { Arrivals } from "./arrivals.ts";
 import { abortIfTargetLost, isMarkedFailed, markBothEnds, markTarget } from "./broken-migrations.ts";
+import { cancelUnwantedStarts } from "./cancelled-starts.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { performHistoryAction } from "./history-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
@@ -76,6 +77,8 @@ export class TransitionEngine {
   #unconnected: UnconnectedNodes | undefined;
   /** An operation of the present transition has succeeded. */
   #hasResults = false;
+  /** The pending starts have been compared with the present plan. */
+  #areStartsReviewed = true;
   /** Cache, by action id. */
   readonly #operations = new Map<number, Operation>();
   readonly #aborted = new AbortedTransitions();
@@ -97,6 +100,7 @@ export class TransitionEngine {
     };
     this.#blockedSets.clear();
     this.#hasResults = false;
+    this.#areStartsReviewed = false;
     this.#unconnected = new UnconnectedNodes(this.run, this.pendingOperations);
     const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
     const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
@@ -143,6 +147,10 @@ export class TransitionEngine {
   /** Starts every ready action that `isWanted` accepts. */
   advance(context: ControllerContext, isWanted: Wanted): void {
     const { run } = this;
+    if (this.#sync.isOver && !this.#areStartsReviewed) {
+      this.#areStartsReviewed = true;
+      cancelUnwantedStarts(this.pendingOperations, run?.graph, context);
+    }
     if (run === undefined) return;
     if (this.#sync.isOver) this.#sendOwedActions(context);
     this.#blockedSets = this.pendingOperations.setsOfOthers(run.number, this.#related);
@@ -393,7 +401,7 @@ export class TransitionEngine {
     // result would make the scheduler believe that the monitor still runs.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
-    if (result.status === "cancelled" || isCleanedUp || isUntried || dismissResult(this.ownership, result, context)) {
+    if (hasNotRun(result) || isCleanedUp || isUntried || dismissResult(this.ownership, result, context)) {
       // A replayed operation may have run before it was cancelled.
       if (typeof node === "string") probeAbandoned(node, this.pendingOperations, context);
       const { working } = context.writer;
@@ -408,7 +416,7 @@ export class TransitionEngine {
     if (isMarkedFailed(node, operation.resource.id, context)) context.replan("a failed migration was probed");
     const failed = this.#record(result, pending, context, onCommit);
     if (failed) markBothEnds(result, context);
-    this.#settle(result, pending, failed, context);
+    this.#settle(result, pending, failed || result.status === "cancelled", context);
   }
 
   #record(
@@ -491,6 +499,7 @@ export class TransitionEngine {
     for (const operation of others)
       this.pendingOperations.add(inheritedOperation(operation, node, incarnation, context.nowMs));
     for (const { resource } of others) if (isConnection(resource)) context.onAttempt(resource.id);
+    if (others.length > 0) this.#areStartsReviewed = false;
     if (others.length > 0) this.#related = new Related(context.writer.working);
     if (session !== undefined) probeAbandoned(session.remote, this.pendingOperations, context);
   }

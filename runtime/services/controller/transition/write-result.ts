@@ -37,7 +37,7 @@ export function writeResult(
   // A probe that finds the service running changes the plan, but is logged as no failure. A failed reload that the
   // service has survived is logged as a failure, but does not change the plan.
   const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
-  const code = isBad ? `${action}-failed` : `${action}-done`;
+  const code = `${action}-${isBad ? "failed" : result.status === "cancelled" ? "cancelled" : "done"}`;
   const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   const isUnmonitored = !isBad && isUncalled(result);

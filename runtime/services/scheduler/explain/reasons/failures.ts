@@ -4,7 +4,7 @@ import { given } from "../../../../kernel/objects.ts";
 import { OCF, ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
-import { STATUS } from "../../../../model/history/entries.ts";
+import { isCancelledStart, STATUS } from "../../../../model/history/entries.ts";
 import { oneLine } from "../../../../model/one-line.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
@@ -34,6 +34,9 @@ function formatError({ operation, result, status, entry }: Failure): string {
 
 export function failureReason(node: Node, failure: Failure, article = "its"): Reason {
   const { operation, intervalMs, entry } = failure;
+  if (isCancelledStart(failure))
+    return cause("start-cancelled", phrase`${article} start was cancelled ${on(node)}`, { node });
+
   const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
   const what = operation === "monitor" && intervalMs === 0 ? "probe" : `${operation}${every}`;
   const text = phrase`${article} ${what} failed ${on(node)}: ${formatError(failure)}`;
