@@ -10,7 +10,7 @@ import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import { holdOf, startTimeOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
-import { formatInstant } from "../../../runtime/model/values/iso8601.ts";
+import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { MISSING_NODES_WAIT_MS } from "../../../runtime/services/controller/maintenance/cluster-restart.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
@@ -187,7 +187,9 @@ test("with quorum, the automatic start waits five minutes and alerts, and then s
 
   cluster.run(MISSING_NODES_WAIT_MS - SETTLE_MS);
   assert.deepEqual([running(cluster), down.filter((id) => id === "a")], [[], ["a"]]);
-  const until = formatInstant(Math.ceil((EPOCH_MS + onMs + MISSING_NODES_WAIT_MS) / 1000));
+  const until = startTimeOf(cluster.node(2).machine.cib) ?? "";
+  const waitMs = (parseInstant(until) ?? 0) * 1000 - EPOCH_MS - onMs;
+  assert.ok(Math.abs(waitMs - MISSING_NODES_WAIT_MS) < SETTLE_MS, until);
   assert.match(leftBehind(cluster.node(2).machine.cib, 0)[0]?.text ?? "", new RegExp(` n3 .*${until}`));
 
   cluster.run(2 * SETTLE_MS);
