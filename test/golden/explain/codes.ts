@@ -100,6 +100,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "search-ended": "the search for a change ended early",
   "shutdown-lock": "it waits for the node that was shut down cleanly",
   "shutdown-requested": "a node leaves",
+  "start-cancelled": "its start was cancelled, so it has to be stopped",
   "start-pending": "its start was not finished",
   "state-unknown": "its monitor cannot tell whether it runs there",
   stickiness: "it is there already (resource-stickiness)",
