@@ -24,6 +24,7 @@ export interface RouterDeps {
   report(event: UntimedEvent): void;
   quorumChanged(quorumState: QuorumState): void;
   deviceOutcome(id: number, outcome: DeviceOutcome): void;
+  rememberPeerReboot(isUnfinished: boolean): void;
   /** Terminates the node. Without `leavesCleanly`, the other nodes must fence it. */
   selfTerminate(code: string, text: string, leavesCleanly: boolean): void;
 }

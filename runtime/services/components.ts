@@ -99,6 +99,7 @@ export class Components {
       random: config.random,
       nextCallId,
       raceDelays: (cib) => this.fenceRace.delays(cib, this.nowMs),
+      isPeerRebooting: config.fencingMemory?.isPeerRebooting,
     });
 
     this.attributes = new Attributes({ self, nodes, runId });

@@ -105,6 +105,10 @@ export class FenceReaction {
     this.#begin(isCutOff ? formatOwnCutOff(device, name) : falseOff, isCutOff);
   }
 
+  rememberPeerReboot(isPeerRebooting: boolean): void {
+    this.#save({ ...(this.#memory ?? NO_MEMORY), isPeerRebooting });
+  }
+
   onResult(result: OperationResult): void {
     this.#stops?.onResult(result);
   }

@@ -77,6 +77,7 @@ class ClusterNode implements NodeMachine {
       report: (event) => this.#report(event),
       quorumChanged: (standing) => this.#quorumChanged(standing),
       deviceOutcome: (id, outcome) => this.#fenceReaction.registrations.outcome(id, outcome, this.#nowMs),
+      rememberPeerReboot: (isUnfinished) => this.#fenceReaction.rememberPeerReboot(isUnfinished),
       selfTerminate: (code, text, leavesCleanly) => {
         if (leavesCleanly) {
           const exit = this.#shutdown.dismiss(code, text);

@@ -346,6 +346,9 @@ export class Router extends Components {
       case "send":
         this.#deps.send(effect.to, effect.message);
         break;
+      case "peer-reboot":
+        this.#deps.rememberPeerReboot(effect.isUnfinished);
+        break;
       case "fence-begins":
         this.#deps.report(fenceEvent(effect.target, effect.action, effect.why));
         break;

@@ -70,6 +70,11 @@ export class Callers {
     return this.#members.get(this.idOf(name) ?? 0);
   }
 
+  callerNameFor(device: FenceDevice, target: string, want: "off" | "on"): string | undefined {
+    const caller = this.callerFor(device, target, want);
+    return caller === undefined ? undefined : this.nameOf(caller);
+  }
+
   departureOf(name: string): Departure | undefined {
     return this.#departures.find(({ id }) => id === this.idOf(name));
   }

@@ -23,6 +23,8 @@ export interface FencerConfig {
   readonly nextCallId: () => number;
   /** The current delays of the fence race, or undefined if there can be no race (fence-race.ts). */
   readonly raceDelays?: (cib: Element) => RaceDelays | undefined;
+  /** From the node's memory (memory.ts). */
+  readonly isPeerRebooting?: boolean | undefined;
 }
 
 /** A view is established, with this coordinator. */
@@ -74,6 +76,8 @@ export type FencerEffect =
   /** Asks the network thread whether the incarnation still sends heartbeats. The input "watched" answers. */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | StillAlive
+  /** For the node's memory (peer-reboot.ts). */
+  | { readonly type: "peer-reboot"; readonly isUnfinished: boolean }
   | {
       readonly type: "fence-note";
       readonly target: string;

@@ -37,6 +37,7 @@ import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
 import { LateCutOffs } from "./late-cut-offs.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
 import { tryMergeRequest, type UsableLevels, usableLevels } from "./levels.ts";
+import { PeerReboot } from "./peer-reboot.ts";
 import { FencerPeers } from "./peers.ts";
 import { asPowerOn, formatPowerOn, PowerOns } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
@@ -63,6 +64,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly #causes: FenceCauses;
   readonly #powerOns: PowerOns;
   readonly #peers: FencerPeers;
+  readonly #peerReboot: PeerReboot;
   #cib: Element | undefined;
   /** The time at which date rules are evaluated. The CIB input is repeated whenever a rule changes its result. */
   #moment: Moment | undefined;
@@ -76,10 +78,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#config = config;
     this.#callers = new Callers(config, emit, () => this.#cib);
     this.#causes = new FenceCauses(this.#callers);
-    this.#powerOns = new PowerOns(this.#callers, (target, text) => this.#note(target, text, "warning"));
-    this.#peers = new FencerPeers(config.self, this.#callers, emit, () =>
-      this.#cib === undefined ? [] : readDevices(this.#cib, this.#moment),
-    );
+    this.#powerOns = new PowerOns({
+      callers: this.#callers,
+      note: (target, text) => this.#note(target, text, "warning"),
+      levelsFor: (target) => this.#levelsFor({ target, action: "on" }),
+    });
+    const devices = () => (this.#cib === undefined ? [] : readDevices(this.#cib, this.#moment));
+    this.#peers = new FencerPeers(config.self, this.#callers, emit, devices);
+    this.#peerReboot = new PeerReboot(config, this.#powerOns, this.#peers);
   }
 
   /** The fence history, oldest first, followed by this node's pending fences. */
@@ -95,7 +101,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   underWay(nowMs: number): readonly { readonly what: string; readonly sinceMs: number }[] {
     return [
       ...[...this.#fences.values()].map((fence) => ({ what: formatProgress(fence, nowMs), sinceMs: fence.startedMs })),
-      ...this.#powerOns.all.map((powerOn) => ({ what: formatPowerOn(powerOn, nowMs), sinceMs: powerOn.sinceMs })),
+      ...this.#powerOns.underWay.map((powerOn) => ({ what: formatPowerOn(powerOn, nowMs), sinceMs: powerOn.sinceMs })),
     ];
   }
 
@@ -113,7 +119,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     for (const { switching } of this.#users) if (switching?.result === undefined) switching?.wake(nowMs);
     this.#advance();
     this.#peers.publish([...this.#fences.values()], this.#lateCutOffs.all, this.#powerOns, nowMs);
-    return this.#effects;
+    return [...this.#effects, ...this.#peerReboot.follow(this.#fences, this.#cib, this.#moment)];
   }
 
   #handle(input: FencerInput): void {
@@ -137,6 +143,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#isPrimary = input.primary;
         this.#lateCutOffs.inherit(this.#peers.abandonedCutOffs(input));
         for (const powerOn of this.#peers.established(input, this.#records.all, nowMs)) this.#powerOns.add(powerOn);
+        this.#peerReboot.resume(nowMs);
+        this.#powerOns.established(input, this.#peers.isCoordinator, nowMs);
         break;
       case "fence-records":
         this.#learn(input.records);
@@ -180,9 +188,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const learned = this.#records.learn(records);
     this.#peers.forward(learned);
     for (const record of learned) {
-      const { target, action, epochMs } = record;
       this.#causes.learn(record);
-      if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
+      this.#powerOns.learn(record);
     }
   }
 
@@ -193,7 +200,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   /** Advances all fences to a fixed point: one that frees a device may let another begin. */
   #advance(): void {
     do {
-      this.#powerOns.collect();
+      this.#powerOns.collect(this.#nowMs);
       this.#lateCutOffs.collect(this.#nowMs);
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
@@ -276,10 +283,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   #levelsFor(order: Pick<Fence, "target" | "action">): UsableLevels {
     const want = order.action === "on" ? "on" : "off";
-    const callerOf = (device: FenceDevice) => {
-      const caller = this.#callers.callerFor(device, order.target, want);
-      return caller === undefined ? undefined : this.#callers.nameOf(caller);
-    };
+    const callerOf = (device: FenceDevice) => this.#callers.callerNameFor(device, order.target, want);
     return usableLevels(this.#cib, order, this.trust, callerOf, this.#moment);
   }
 
@@ -504,8 +508,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.offSinceMs = undefined;
     fence.phase = "queue";
 
-    const caller = this.#callers.callerFor(device, fence.target, fence.want);
-    const from = caller === undefined ? "" : `, from ${this.#callers.nameOf(caller)}`;
+    const caller = this.#callers.callerNameFor(device, fence.target, fence.want);
+    const from = caller === undefined ? "" : `, from ${caller}`;
     this.#note(fence.target, `${failure}; trying ${device.id} next${from}`, "warning");
     return true;
   }

@@ -22,6 +22,8 @@ export const fencingMemorySchema = Type.Object({
   cutOff: Type.Optional(Type.String()),
   /** Present while the node stops its services because it was fenced: the message for the operator. */
   ending: Type.Optional(Type.String()),
+  /** True from the "off" to the "on" of a reboot of the node's only peer (peer-reboot.ts). */
+  isPeerRebooting: Type.Optional(Type.Boolean()),
 });
 
 export interface StorageKey extends Infer<typeof keySchema> {}

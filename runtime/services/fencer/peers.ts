@@ -58,6 +58,18 @@ export class FencerPeers {
     return this.#isCoordinator;
   }
 
+  /** The fence of itself that this coordinator has reported as under way. */
+  ownFenceOf({
+    id,
+    name,
+  }: {
+    readonly id: NodeId;
+    readonly name: string;
+  }): FencesUnderWay["causes"][number] | undefined {
+    const { from, report } = this.#received;
+    return from === id ? report.causes.find(({ target }) => target === name) : undefined;
+  }
+
   /** The cut-offs that a former coordinator has reported as under way. Call it before `established`. */
   abandonedCutOffs({ coordinator }: Established): InheritedCutOff[] {
     const { from, report, atMs } = this.#received;
@@ -101,8 +113,9 @@ export class FencerPeers {
     return (this.#isCoordinator ? open : []).flatMap(({ waitMs, ...powerOn }) => {
       const device = this.#device(powerOn.device);
       const notBeforeMs = atMs + waitMs;
-      if (device === undefined || notBeforeMs + powerOn.timeoutMs <= nowMs) return [];
-      return [{ ...powerOn, device, sinceMs: nowMs, notBeforeMs: Math.max(notBeforeMs, earliestMs) }];
+      if (device === undefined) return [];
+      const isOverdue = notBeforeMs + powerOn.timeoutMs <= nowMs;
+      return [{ ...powerOn, device, isOverdue, sinceMs: nowMs, notBeforeMs: Math.max(notBeforeMs, earliestMs) }];
     });
   }
 

@@ -50,6 +50,8 @@ export class Switching {
   incarnationAtReading: Incarnation = 0;
   /** The current attempt is the last. */
   isLastAttempt = false;
+  /** The device reported a permanent error. */
+  isPermanent = false;
   readonly endsMs: number;
   readonly #callers: Callers;
   #attempt = 0;
@@ -62,8 +64,6 @@ export class Switching {
   #readUntilMs: number;
   /** The last command returned an error, so the power is read only once. */
   #isRefused = false;
-  /** The device reported a permanent error. */
-  #isPermanent = false;
   #lastFailure = "";
 
   constructor(order: SwitchOrder, callers: Callers, nowMs: number) {
@@ -164,7 +164,7 @@ export class Switching {
 
   #onSwitched(outcome: DeviceOutcome, nowMs: number): void {
     const { device, attempts } = this.order;
-    this.#isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
+    this.isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
 
     // A fence agent reads the power itself, so its error ends the attempt. After a plugin's error the power is read,
     // because the plugin may have switched and lost only the reply.
@@ -213,7 +213,7 @@ export class Switching {
     const { attempts, backoffMs } = this.order;
     const retryMs = nowMs + backoff(this.#attempt - 1, backoffMs, RETRY_MAX_MS);
     this.#lastFailure = reason;
-    if (this.#isPermanent || this.isLastAttempt || this.#attempt >= attempts || retryMs >= this.endsMs) {
+    if (this.isPermanent || this.isLastAttempt || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);
       return;
     }

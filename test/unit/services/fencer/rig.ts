@@ -2,6 +2,7 @@
 
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../../runtime/services/calls.ts";
+import type { FencerConfig } from "../../../../runtime/services/fencer/contract.ts";
 import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime/services/fencer/fencer.ts";
 import type { FenceOrder, FencerMessage } from "../../../../runtime/services/fencer/types.ts";
 
@@ -39,10 +40,10 @@ export class Rig {
   readonly #log: { readonly atMs: number; readonly effect: FencerEffect }[] = [];
   #due: { readonly atMs: number; readonly id?: number; readonly act: () => void }[] = [];
 
-  constructor(resources: string, more = "", self = 1) {
+  constructor(resources: string, more = "", self = 1, config: Partial<FencerConfig> = {}) {
     let id = 0;
     const nodes = [1, 2, 3].map((number) => ({ id: number, name: `n${number}` }));
-    this.fencer = new Fencer({ self, nodes, random: () => 0, nextCallId: () => ++id });
+    this.fencer = new Fencer({ self, nodes, random: () => 0, nextCallId: () => ++id, ...config });
     this.give({
       type: "cib",
       cib: parseXml(`<cib><configuration><resources>${resources}</resources>${more}</configuration></cib>`),

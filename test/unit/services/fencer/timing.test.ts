@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeviceOutcome } from "../../../../runtime/services/calls.ts";
+import { OVERDUE_PAUSE_MS } from "../../../../runtime/services/fencer/power-ons.ts";
 import type { FenceRecord } from "../../../../runtime/services/fencer/types.ts";
 import { banned, device, level, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
@@ -106,19 +107,70 @@ test("fence_sbd is not called, on whichever node it would run", () => {
   assert.deepEqual([rig.outcomes, rig.switches], [["0 failed"], []]);
 });
 
-test("on is retried until it works or times out; a device that cannot switch on is called once", () => {
+test("on is retried until it works; a device that cannot switch on is called once", () => {
   const tries = (refusal: (nowMs: number) => DeviceOutcome | undefined, settings = {}) => {
     const rig = new Rig(device("bmc", settings));
     rig.instead = ({ want }) => (want === "on" ? refusal(rig.nowMs) : undefined);
     rebooted(rig);
-    assert.deepEqual([rig.outcomes, rig.fencer.deadlineMs()], [["0 done"], undefined]);
+    assert.deepEqual([rig.outcomes, rig.fencer.underWay(rig.nowMs)], [["0 done"], []]);
     return { power: rig.power.get("bmc"), timesMs: rig.switches.slice(1).map((line) => Number.parseInt(line, 10)) };
   };
   assert.equal(tries((nowMs) => (nowMs < 50_000 ? REFUSED : undefined)).power, "on");
-  const lastMs = tries(() => REFUSED).timesMs.at(-1) ?? 0;
-  assert.ok(lastMs >= TIMEOUT_MS - 5_000 && lastMs < TIMEOUT_MS, `${lastMs}`);
+  assert.equal(tries((nowMs) => (nowMs < 5 * TIMEOUT_MS ? REFUSED : undefined)).power, "on");
+  assert.equal(tries(() => REFUSED).timesMs.filter((ms) => ms > TIMEOUT_MS).length, 9, "once a minute");
   assert.equal(tries(() => REFUSED, { pcmk_on_retries: "3" }).timesMs.length, 3);
   assert.equal(tries(() => ({ ...REFUSED, isPermanent: true })).timesMs.length, 1);
+});
+
+test("an overdue on waits for quorum, and ends with a confirmation, the node's return or another coordinator", () => {
+  const isSwitchedOn = (meanwhile: (rig: Rig) => void) => {
+    const rig = new Rig(device("bmc"));
+    rig.instead = ({ want }) => (want === "on" && rig.nowMs < 3 * TIMEOUT_MS ? REFUSED : undefined);
+    meanwhile(rebooted(rig, 2.5 * TIMEOUT_MS));
+    rig.runTo(LATER_MS);
+    assert.equal(rig.effects("fence-outcome").length, 1);
+    return rig.power.get("bmc") === "on";
+  };
+  const view = (rig: Rig, members: number[], coordinator: number, primary = true) => {
+    rig.members(members);
+    rig.give({ type: "established", coordinator, primary });
+  };
+  const regainQuorum = (rig: Rig) => {
+    view(rig, [1], 1, false);
+    rig.runTo(5 * TIMEOUT_MS);
+    assert.equal(rig.power.get("bmc"), "off");
+    view(rig, [1, 2], 1);
+  };
+
+  assert.deepEqual(
+    [
+      regainQuorum,
+      (rig: Rig) => rig.give({ type: "fence-confirmed", record: CONFIRMED }),
+      (rig: Rig) => view(rig, [1, 2, 3], 1),
+      (rig: Rig) => view(rig, [1, 2], 2),
+    ].map(isSwitchedOn),
+    [true, false, false, false],
+  );
+});
+
+test("one of two nodes remembers a reboot until the on, which its next process sends without quorum", () => {
+  const nodes = [1, 3].map((id) => ({ id, name: `n${id}` }));
+  const alone = (isPeerRebooting: boolean) => {
+    const rig = new Rig(device("pdu"), "", 1, { nodes, isPeerRebooting });
+    rig.timings.set("pdu", OUTLET);
+    rig.members([1]);
+    rig.give({ type: "established", coordinator: 1, primary: false });
+    return rig;
+  };
+  const memoryOf = (rig: Rig) => rig.effects("peer-reboot").map(({ atMs, isUnfinished }) => `${atMs} ${isUnfinished}`);
+  assert.deepEqual(memoryOf(rebooted(alone(false))), ["0 true", "5000 false"]);
+
+  const [keptOff, restarted] = [alone(false), alone(true)];
+  keptOff.fence("off");
+  for (const rig of [keptOff, restarted]) rig.runTo(LATER_MS);
+  assert.deepEqual(memoryOf(keptOff), []);
+  assert.deepEqual(restarted.switches, [`${OVERDUE_PAUSE_MS} pdu on`]);
+  assert.deepEqual(memoryOf(restarted), [`${OVERDUE_PAUSE_MS} false`]);
 });
 
 test("a supply that does not come on does not keep the other one off", () => {
@@ -210,7 +262,7 @@ function successorOf(coordinator: Rig): Rig {
   return rig;
 }
 
-test("the next coordinator finishes a reboot, unless it lacks quorum, is too late, or nothing is left to do", () => {
+test("the next coordinator finishes a reboot, unless it lacks quorum, or nothing is left to do", () => {
   const switches = (lostMs: number, establishedMs: number, primary = true) => {
     const rig = successorOf(rebooted(outlet(), lostMs));
     rig.runTo(establishedMs);
@@ -221,7 +273,7 @@ test("the next coordinator finishes a reboot, unless it lacks quorum, is too lat
   assert.deepEqual(switches(3_000, 4_000), ["5000 pdu on"]);
   assert.deepEqual(switches(3_000, 9_000), ["9000 pdu on"]);
   assert.deepEqual(switches(3_000, 4_000, false), []);
-  assert.deepEqual(switches(3_000, 2 * TIMEOUT_MS), []);
+  assert.deepEqual(switches(3_000, 2 * TIMEOUT_MS), [`${2 * TIMEOUT_MS + OVERDUE_PAUSE_MS} pdu on`]);
   assert.deepEqual(switches(6_000, 7_000), []);
 });
 
