@@ -320,7 +320,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
     const name = typeof node === "string" ? node : this.#sender;
     const event = operationEnded(result, name);
-    if (event !== undefined && !this.#failedRetries.includes(result, name, this.#cib)) this.#emit(event, nowMs);
+    if (event === undefined || this.#failedRetries.includes(result, name, this.#cib, nowMs)) return;
+    this.#emit(event, nowMs);
   }
 
   #onCib(cib: Element, nowMs: number): void {

@@ -65,6 +65,8 @@ export class Cluster implements PluginWorld {
   nowMs = 0;
   /** From now on, plans are computed in the background and take this long. */
   planMs: number | undefined;
+  /** The scheduler thread fails every plan. */
+  failsPlans = false;
   synchronousPlans = 0;
   /** The level of the members in the next views. */
   featureLevel: number = FEATURE_LEVEL;
@@ -309,7 +311,7 @@ export class Cluster implements PluginWorld {
         break;
       case "plan": {
         const plan = schedule(effect.cib, { nowEpochSeconds: effect.nowEpochSeconds, md5Hex });
-        back(this.planMs ?? 0, { type: "planned", id: effect.id, plan });
+        back(this.planMs ?? 0, { type: "planned", id: effect.id, plan: this.failsPlans ? undefined : plan });
         break;
       }
       case "plugin-call":

@@ -315,6 +315,28 @@ test("a clone gets its primary after promotions that have banned every node", ()
   assert.deepEqual(site.nodes.map(({ services }) => services.get("app")).sort(), ["promoted", "running"]);
 });
 
+test("a retry does not depend on the scheduler thread", () => {
+  const site = new Site({ planMs: 20 });
+  site.failsPlans = true;
+  site.repair(MINUTE_MS);
+  assert.equal(site.where("app").length, 1);
+});
+
+test("a promotion that keeps failing without a ban sends one alert", () => {
+  const site = new Site({
+    count: 1,
+    resources: `<clone id="c">${pairs("meta_attributes", "c-m", { promotable: "true" })}${primitive("app")}</clone>`,
+    failing: /^promote/,
+  });
+  site.input(1, { type: "attribute", name: "master-app", value: "10" });
+  site.run(3 * MINUTE_MS);
+  assert.ok(site.failedCalls.length > 5);
+  assert.deepEqual(
+    site.alerts.filter((alert) => alert.startsWith("promote")),
+    ["promote n1 false"],
+  );
+});
+
 test("a crash stops being a problem after ten minutes, and its fail count stays", () => {
   const site = new Site({ count: 1, failing: /^$/ });
   site.node(1).services.delete("app");

@@ -228,6 +228,8 @@ export class Planning {
     const isValid = plan !== undefined && context !== undefined && !isStale;
     if (pending.isTrial) {
       if (isValid) this.#retries.judge(plan.graph, context);
+      // Nothing else would cause another search, so the trial is repeated on this thread.
+      else if (plan === undefined) this.#background.missed(plan);
       else this.#retries.abandon();
     } else if (isValid) {
       this.#begin(plan, pending, context);

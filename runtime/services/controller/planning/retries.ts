@@ -101,7 +101,7 @@ export class Retries {
     return edited.ok ? edited.cib : undefined;
   }
 
-  /** Ends the search, because a trial has got no valid plan. */
+  /** Ends the search, because a trial is stale. */
   abandon(): void {
     this.#trials = undefined;
   }
