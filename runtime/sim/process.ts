@@ -44,6 +44,7 @@ export class Process implements ProcessFacts {
   /** Whether its last established view was primary. */
   wasPrimary = false;
   isAskedToStop = false;
+  exitCode: number | undefined;
   /** Crashes the process after this many more effects. */
   effectsUntilCrash: number | undefined;
   readonly #environment: SimEnvironment;
@@ -381,6 +382,7 @@ export class Process implements ProcessFacts {
 
   #exit({ code, text, withServices }: Extract<NodeEffect, { type: "exit" }>): void {
     this.#environment.note(this.#computer.name, `exit ${code}: ${text}`);
+    this.exitCode = code;
     if (withServices === true) this.#computer.agents.killed();
     if (code === 0 && this.#isIdle) this.#disarm();
     // During a leave, the network thread ends the process.

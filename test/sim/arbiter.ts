@@ -66,6 +66,8 @@ export class Arbiter {
   #cut: readonly number[] = [];
   /** Whether a node's file names it. */
   isKnownTo = (_node: number): boolean => true;
+  /** A scripted fault cuts a node off from it. */
+  isCutOff = (_node: number): boolean => false;
   calls = 0;
   replaced = 0;
 
@@ -127,7 +129,8 @@ export class Arbiter {
     };
     this.#queue.after(timeoutMs, () => once({ outcome: "timeout", reason: "It has not answered in time." }));
     const troubled = this.#active;
-    const lost = (): boolean => this.#cut.includes(from) || (troubled && this.#random.chance(this.#dials.lossRate));
+    const lost = (): boolean =>
+      this.#cut.includes(from) || this.isCutOff(from) || (troubled && this.#random.chance(this.#dials.lossRate));
     if (lost()) {
       if (this.#random.chance(0.3)) once({ outcome: "error", reason: "It refuses the connection." });
       return;

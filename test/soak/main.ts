@@ -170,6 +170,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--workers N] [--seed FIRST] [--seeds N] [--last-release] [--replay SEED]",
     run: async (options) => (await import("../sim/procedures/hand/hand.ts")).hand(options),
   },
+  alone: {
+    options: "[--workers N] [--seed FIRST] [--seeds N] [--shrink] [--replay CASE]",
+    run: async (options) => (await import("../sim/procedures/alone/alone.ts")).alone(options),
+  },
   procedures: {
     options:
       "[--workers N] [--only PATTERN] [--one-target] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
@@ -183,7 +187,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (!["crashes", "drills", "hand", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
+} else if (!["alone", "crashes", "drills", "hand", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {

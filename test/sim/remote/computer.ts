@@ -24,6 +24,8 @@ export class RemoteComputer extends RemoteMachine {
   readonly services: Services;
   readonly programs: Agents;
   readonly agents: SimulatedHost;
+  /** It stays off, whatever its fence device does. */
+  isUnplugged = false;
   readonly #world: World;
 
   constructor(world: World, id: number, name: string) {
@@ -66,6 +68,10 @@ export class RemoteComputer extends RemoteMachine {
 
   recorded(): readonly ResourceIdentity[] {
     return this.agents.recorded();
+  }
+
+  override switchPower(power: "on" | "off", why: string): void {
+    if (power === "off" || !this.isUnplugged) super.switchPower(power, why);
   }
 
   override createProcess(incarnation: Incarnation): DaemonProcess {

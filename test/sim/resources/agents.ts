@@ -1,7 +1,7 @@
 // The simulated plugins and scripts of one machine. Their runs take time; some fail, some hang, and some falsely report
 // success. A run takes effect at some point before it returns, so a crash in between leaves unreported changes.
 
-import type { AgentCall, AgentOutcome } from "../../../runtime/services/calls.ts";
+import type { AgentCall, AgentOutcome, AgentVerb } from "../../../runtime/services/calls.ts";
 import { exitStatusOf, isNative } from "../../../runtime/services/executor/ocf.ts";
 import type { ResourceState } from "../../../runtime/sim/observations.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -39,6 +39,15 @@ export interface AgentRun {
   outcome(): AgentOutcome;
 }
 
+/** What the calls for one service do while a fault lasts. */
+export interface Trouble extends Partial<Readonly<Record<AgentVerb, Symptom>>> {
+  readonly service: string;
+  readonly failsPreflight?: true;
+}
+
+/** A monitor that `fails` still sees that its service is stopped. */
+type Symptom = "fails" | "hangs" | "not-installed" | "cannot-tell";
+
 interface Behaviour {
   /** Absent: it changes nothing. */
   readonly state?: ResourceState;
@@ -57,6 +66,7 @@ export class Agents {
   failing = false;
   /** Set after the faults: no failures, hangs or false reports. */
   honest = false;
+  readonly troubles = new Set<Trouble>();
 
   constructor(services: Services, random: Random, dials: AgentDials) {
     this.#services = services;
@@ -67,10 +77,14 @@ export class Agents {
   run(call: AgentCall, hasPassword: boolean): AgentRun {
     const handle = handleOf(call);
     const tookMs = this.#random.exponential(this.#dials.durationMs);
-    const durationMs = this.#misbehaves(this.#dials.hangRate) ? Number.POSITIVE_INFINITY : tookMs;
+    const symptom = this.troubleOf(serviceOf(call.resource.id), call.verb);
+    const durationMs =
+      this.#misbehaves(this.#dials.hangRate) || symptom === "hangs" ? Number.POSITIVE_INFINITY : tookMs;
 
     const isBlind = !hasPassword && isBlindWithoutPassword(call.resource);
-    const { state, outcome, isFaulty = false } = isBlind ? blindBehaviour(call) : this.#behaviour(call, handle);
+    const troubled = symptom && troubledBehaviour(call, symptom, this.#services.stateAt(handle));
+    const behaviour = isBlind ? blindBehaviour(call) : (troubled ?? this.#behaviour(call, handle));
+    const { state, outcome, isFaulty = false } = behaviour;
     return {
       durationMs,
       actsAfterMs: this.#random.fraction() * tookMs,
@@ -82,6 +96,19 @@ export class Agents {
       },
       outcome: () => inTermsOf(call, outcome ?? { outcome: "state", state: this.#visibleState(handle) }),
     };
+  }
+
+  troubleOf(service: string, verb: AgentVerb): Symptom | undefined {
+    return [...this.troubles].find((trouble) => trouble.service === service && trouble[verb] !== undefined)?.[verb];
+  }
+
+  /** A stop also fails if no monitor can confirm it. */
+  failsStop(service: string): boolean {
+    return this.troubleOf(service, "stop") !== undefined || this.troubleOf(service, "monitor") === "cannot-tell";
+  }
+
+  failsPreflight(service: string): boolean {
+    return [...this.troubles].some((trouble) => trouble.service === service && trouble.failsPreflight);
   }
 
   #misbehaves(rate: number): boolean {
@@ -121,6 +148,20 @@ export class Agents {
   #visibleState(handle: string): ResourceState {
     return this.#denied.has(handle) ? "stopped" : this.#services.stateAt(handle);
   }
+}
+
+function troubledBehaviour(call: AgentCall, symptom: Symptom, state: ResourceState): Behaviour | undefined {
+  const reason = `${call.verb} meets a passing fault`;
+  // Only a plugin can say that it cannot tell.
+  if (symptom === "cannot-tell")
+    return isNative(call.resource)
+      ? { outcome: { outcome: "unknown", reason, isAnswer: true }, isFaulty: true }
+      : undefined;
+  if (call.verb === "monitor")
+    return state === "stopped" ? undefined : { outcome: { outcome: "state", state: "failed", reason }, isFaulty: true };
+
+  const code = symptom === "not-installed" ? symptom : "generic";
+  return { outcome: { outcome: "error", code, reason }, isFaulty: true };
 }
 
 function blindBehaviour({ verb }: AgentCall): Behaviour {
