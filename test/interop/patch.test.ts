@@ -6,31 +6,17 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { listIncidents } from "../../runtime/client/diagnostics/incidents.ts";
 import { eventually } from "../eventually.ts";
-import { followRecipe } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { SITE, Site } from "../lab/site.ts";
 import { startClients } from "../lab/site-clients.ts";
-import { joinToken, PATIENT, Walkthrough } from "../lab/walkthrough.ts";
+import { buildThreeNodeSite } from "../lab/three-node-site.ts";
+import { Walkthrough } from "../lab/walkthrough.ts";
 import { promotedOn } from "./replicated.ts";
 
 const skip = requires(...SITE);
 
-const INIT = `systole cluster init shop --address 192.0.2.1 ${PATIENT} --set 'alertFolders=["/usr/local/bin"]'`;
-const FENCING = `systole fence-device create plugs shelly --param "addresses=192.0.2.41 192.0.2.42 192.0.2.43" \\
-  --param password=my-plug-password --param "pcmk_host_map=n1:192.0.2.41;n2:192.0.2.42;n3:192.0.2.43"`;
-
 /** Fails unless its node is drained, and both services answer from the others. */
 const IS_DRAINED = `test -z "$(pgrep -x 'postgres|nginx')"; curl -fsSo /dev/null 192.0.2.11; pg_isready -h 192.0.2.10`;
-
-async function buildCluster({ cluster, sh }: Site): Promise<void> {
-  const token = joinToken(await sh("n1", INIT));
-  for (const id of [2, 3]) await sh(`n${id}`, `systole cluster join ${token} --address 192.0.2.${id}`);
-  await sh("n1", FENCING);
-
-  const onSite = (script: string) => `unset SYSTOLE_SOCKET; export SYSTEMCTL_SKIP_SYSV=1\n${script}`;
-  await followRecipe(cluster, "docs/reference/agents/postgresql.md", onSite);
-  await followRecipe(cluster, "docs/reference/agents/nginx.md", (script) => onSite(script).replace(".10/24", ".11/24"));
-}
 
 /**
  * Adds an alert agent. Returns a function that reads the alerts so far, except those that announce the end of a
@@ -75,7 +61,7 @@ async function failAndRepair(site: Site, page: Walkthrough, alerts: () => string
 test("a failed patch halts and alerts; resumed, it causes no lost write, incident or alert", { skip }, async (t) => {
   const site = await Site.create(t, 3);
   const { cluster } = site;
-  await buildCluster(site);
+  await buildThreeNodeSite(site);
   const primary = await promotedOn(cluster, cluster.node("n1"), 3);
   const clients = await startClients(t, cluster);
   const page = new Walkthrough(site.cluster, "docs/operate/patch.md", site.sh);

@@ -9,12 +9,12 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } f
 import { connect, Server } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
-import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { serveHttp } from "systole/testing";
 import { FakeShelly } from "../devices/shelly.ts";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
+import type { Scope } from "../scope.ts";
 import { Cluster, type ClusterNode, PROGRAM } from "./cluster.ts";
 import { attempt, type CommandResult, outputOf } from "./command.ts";
 import { SYSTEMD, type SystemdMachine, systemdHosts, UNIT } from "./machines/systemd.ts";
@@ -52,12 +52,14 @@ export class Site {
     this.cluster = cluster;
   }
 
-  static async create(t: TestContext, nodes: number): Promise<Site> {
+  static async create(t: Scope, nodes: number): Promise<Site> {
     let site: Site | undefined;
-    // Registered first, so that no machine boots while the cluster is removed.
-    t.after(() => (site === undefined ? undefined : site.#close()));
+    // No machine may boot while the cluster is removed. A test cleans up in this order, and a soak in the reverse.
+    const close = () => (site === undefined ? undefined : site.#close());
+    t.after(close);
     const cluster = await Cluster.create(t, { nodes, networks: true, machines: systemdHosts });
     site = new Site(cluster);
+    t.after(close);
 
     chmodSync(cluster.directory, 0o755);
     mkdirSync(join(cluster.directory, "offsite"));
@@ -171,7 +173,7 @@ function unitsOf({ directory }: Cluster, node: ClusterNode): Record<string, stri
 }
 
 /** The mock runs in this process, and is reached at that address of the clients' network. */
-async function servePlug(t: TestContext, cluster: Cluster, address: string): Promise<FakeShelly> {
+async function servePlug(t: Scope, cluster: Cluster, address: string): Promise<FakeShelly> {
   const plug = new FakeShelly({ password: "my-plug-password" });
   const served = await serveHttp(plug);
   t.after(() => served.close());

@@ -154,6 +154,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
       "[--services|--controls|--steps|--places|--phases|--beside NAME,...] [--seed N] [--trials N] [--minutes N] [--monitor-seconds N]",
     run: async (options) => (await import("./administration/administration.ts")).administration(options),
   },
+  unattended: {
+    options: "[--nodes 2|3] [--minutes N] [--seed N] [--faults NAME[+NAME],...] [--recovery-seconds N]",
+    run: async (options) => (await import("./unattended/unattended.ts")).unattended(options),
+  },
   plans: {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),

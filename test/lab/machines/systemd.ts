@@ -2,7 +2,7 @@
 // from the host's systemd, if any. The node runs under the project's unit file.
 
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { eventually } from "../../eventually.ts";
 import { allowed, type Command, runSync } from "../command.ts";
@@ -11,6 +11,7 @@ import type { Network } from "../network.ts";
 import { cgroupRoot, type Requirement } from "../requires.ts";
 
 const INIT = "/lib/systemd/systemd";
+const PIDS_V1 = "/sys/fs/cgroup/pids";
 
 export const SYSTEMD: readonly Requirement[] = ["namespaces", "cgroups", { [INIT]: "systemd" }];
 
@@ -134,6 +135,33 @@ export class SystemdMachine extends Machine {
   /** Runs a command that must succeed, and returns its output. */
   run(...command: Command): string {
     return runSync([...this.enter(), ...command], { timeout: COMMAND_TIMEOUT_MS }).trim();
+  }
+
+  /** Makes each fork on the machine fail with EAGAIN. Returns the function that lifts the limit. */
+  forbidNewTasks(): () => void {
+    const own = join(this.#cgroup, "pids.max");
+    if (existsSync(own)) {
+      writeFileSync(own, "1");
+      return () => writeFileSync(own, "max");
+    }
+
+    // The controller belongs to cgroups of version 1. A process may end while it is moved.
+    const move = (from: string, to: string) =>
+      allowed(
+        "sh",
+        "-c",
+        'for p in $(find "$0" -name cgroup.procs -exec cat {} +); do echo $p > "$1/cgroup.procs"; done',
+        from,
+        to,
+      );
+    const group = join(PIDS_V1, basename(this.#cgroup));
+    mkdirSync(group);
+    move(this.#cgroup, group);
+    writeFileSync(join(group, "pids.max"), "1");
+    return () => {
+      move(group, PIDS_V1);
+      rmdirSync(group);
+    };
   }
 
   override async dispose(): Promise<void> {
