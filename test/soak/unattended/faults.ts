@@ -1,9 +1,9 @@
 // Faults that pass by themselves. Each resolves when it is over.
 
-import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { attempt } from "../../lab/command.ts";
 import { OUTSIDE, type Shop } from "./shop.ts";
 
 /** Long enough for a failed start on each node. */
@@ -50,6 +50,9 @@ async function cutPower(shop: Shop, names: readonly string[], offMs: number): Pr
   }
 }
 
+/** These do not break the database, so they must neither move its primary nor get a node fenced. */
+export const HARMLESS: ReadonlySet<string> = new Set(["dns", "outside-service", "uplink", "task-limit"]);
+
 export const FAULTS: Readonly<Record<string, Fault>> = {
   dns: outage("dns", [OUTSIDE.dnsPort], CRASH_BALANCER),
   "outside-service": outage("service", [OUTSIDE.servicePort], CRASH_APP),
@@ -62,7 +65,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   async "full-disk"(shop, victim) {
     const file = join(shop.varOf(victim), "filler");
     // It ends with an error when the disk is full.
-    spawnSync("dd", ["if=/dev/zero", `of=${file}`, "bs=1M"]);
+    await attempt(["dd", "if=/dev/zero", `of=${file}`, "bs=1M"]);
     await sleep(FAULT_MS);
     rmSync(file);
   },

@@ -144,13 +144,13 @@ export class Shop {
     return join(this.site.cluster.directory, "array-disk");
   }
 
-  /** Gives each blank machine a /var that can fill up. */
+  /** Gives each blank machine a /var that can fill up. The agent of PostgreSQL wants 1 GiB of it to be free. */
   async #limitDisks(scope: Scope): Promise<void> {
     const { cluster, unplugged } = this.site;
     await this.unplug(this.names);
     for (const directory of this.names.map((name) => this.varOf(name))) {
       mkdirSync(directory, { recursive: true });
-      runSync(["mount", "-t", "tmpfs", "-o", "size=1G,mode=755", "var", directory]);
+      runSync(["mount", "-t", "tmpfs", "-o", "size=2G,mode=755", "var", directory]);
       scope.after(() => runSync(["umount", "--lazy", directory]));
     }
 

@@ -6,7 +6,7 @@ import { numberOption, textOption } from "../../bench/options.ts";
 import { requires } from "../../lab/requires.ts";
 import { SITE } from "../../lab/site.ts";
 import { withScope } from "../../scope.ts";
-import { FAULTS } from "./faults.ts";
+import { FAULTS, HARMLESS } from "./faults.ts";
 import { Shop } from "./shop.ts";
 
 const DEFAULT_MINUTES = 20;
@@ -65,7 +65,7 @@ async function run(shop: Shop, { rounds, minutes, recoveryMs }: Settings): Promi
 
   const writes = await shop.clients.served();
   await shop.clients.assertStored(writes);
-  console.log(`${counts.rounds} rounds, ${counts.findings} needed an operator, ${writes.length} writes, none lost`);
+  console.log(`${counts.rounds} rounds, ${counts.findings} with findings, ${writes.length} writes, none lost`);
   return counts.findings === 0;
 }
 
@@ -77,10 +77,15 @@ async function recoversFrom(shop: Shop, names: readonly string[], recoveryMs: nu
   const endedMs = performance.now();
   const missing = await missingAfter(shop, recoveryMs);
   const seconds = Math.round((performance.now() - endedMs) / 1_000);
-  const round = `${names.join("+")} (primary on ${victim}, fenced: ${shop.site.fenced.slice(earlierFences).join(" ") || "none"})`;
-  if (missing.length === 0) console.log(`ok ${round}: all is back after ${seconds} s`);
-  else console.log(`FINDING ${round}: missing after ${seconds} s: ${missing.join(", ")}\n${await statusOf(shop)}`);
-  return missing.length === 0;
+  const fenced = shop.site.fenced.slice(earlierFences);
+  const [primary] = await shop.primaries();
+  const round = `${names.join("+")} (primary ${victim} -> ${primary}, fenced: ${fenced.join(" ") || "none"})`;
+
+  const isNeedless = names.every((name) => HARMLESS.has(name)) && (fenced.length > 0 || primary !== victim);
+  const findings = [...missing.map((name) => `no ${name}`), ...(isNeedless ? ["a needless recovery"] : [])];
+  if (findings.length === 0) console.log(`ok ${round}: all is back after ${seconds} s`);
+  else console.log(`FINDING ${round} after ${seconds} s: ${findings.join(", ")}\n${await statusOf(shop)}`);
+  return findings.length === 0;
 }
 
 /** Waits until nothing is missing, or the time is up. */
