@@ -108,6 +108,27 @@ test("a deletion cancels a pending start", () => {
   assertNoFailure(cluster);
 });
 
+for (const [type, isCheck] of [
+  ["http-check", true],
+  ["process", false],
+] as const) {
+  test(`the failure of the resource before it ${isCheck ? "cancels" : "does not cancel"} the start of ${type}`, () => {
+    const unit = primitive("unit", `<operations><op id="unit-monitor" name="monitor" interval="1s"/></operations>`);
+    const { cluster, calls } = starting(`<group id="top">${unit}${WEB.replace("dummy", type)}</group>`, "top");
+    const { onAgentCall, nowMs } = cluster;
+    const isStopped = () => cluster.whenDone({ action: "stop", resource: "unit" }, nowMs) !== undefined;
+    cluster.onAgentCall = (node, call) =>
+      call.resource.id === "unit" && call.verb === "monitor" && !isStopped()
+        ? { outcome: "state", state: "failed", reason: "it has died" }
+        : onAgentCall?.(node, call);
+
+    cluster.run(SETTLE_MS);
+    assert.deepEqual(calls, ["start n2", ...(isCheck ? ["stop n2", "start n2"] : [])]);
+    assert.equal(isStopped(), isCheck);
+    assert.equal(cluster.whenEvent({ code: "start-failed" }), undefined);
+  });
+}
+
 const cleanUp = (cluster: Cluster) =>
   cluster.input(3, { type: "request", request: { id: "cleanup", request: "cleanup", resource: "web" } });
 

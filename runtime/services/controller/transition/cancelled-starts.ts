@@ -3,12 +3,19 @@
 // Only the configuration decides. A start may be the recovery of a database, so it goes on after a cleanup, and if a
 // plan merely prefers another node. The result of a cancelled start makes the next plan stop the resource
 // (model/history/replay.ts).
+//
+// The exception is a check, which only observes and keeps no data. Its start waits for a service, and would hold up
+// that service's recovery until its timeout.
 
 import { element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { FEATURES } from "../../../kernel/release.ts";
-import { baseId } from "../../../model/cib/resources.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { lastWritten } from "../../../model/cib/moment.ts";
+import { agentOf, baseId, readPrimitive } from "../../../model/cib/resources.ts";
+import { prerequisitesOf } from "../../../model/dependencies.ts";
 import { ENTRY } from "../../../model/history/entries.ts";
+import { traitsOf } from "../../../model/plugins/traits.ts";
 import { type Operation, sameParameters } from "../../operation.ts";
 import { isConnection } from "../../remote/messages.ts";
 import type { Agent, Observation } from "../../scheduler/mod.ts";
@@ -27,12 +34,14 @@ export function cancelUnwantedStarts(
   const starts = operations.all.filter(isCancellable);
   if (starts.length === 0 || context.featureLevel < FEATURES.cancelledStarts) return;
 
+  for (const pending of starts) if (isStrandedCheck(pending, graph, context)) cancel(pending, operations, context);
+
   // A start that the plan still has is wanted, even with the former parameters of a halted rollout.
   const actions = graph?.synapses.flatMap(({ action }) => (action.operation === "start" ? action : [])) ?? [];
   const planned = groupBy(actions, ({ primitive }) => primitive?.id);
-  const unplanned = starts.filter(
-    ({ operation }) => !planned.get(operation.resource.id)?.some((action) => isSameStart(action, operation)),
-  );
+  const unplanned = starts
+    .filter(isCancellable)
+    .filter(({ operation }) => !planned.get(operation.resource.id)?.some((action) => isSameStart(action, operation)));
   if (unplanned.length === 0) return;
 
   const { config, writer, epochMs } = context;
@@ -45,6 +54,24 @@ export function cancelUnwantedStarts(
 /** The start of a fence device or of a connection only reaches out to a peer, and starts no service. */
 function isCancellable({ operation: { action, resource }, isAborted }: PendingOperation): boolean {
   return action === "start" && !isAborted && resource.class !== "stonith" && !isConnection(resource);
+}
+
+/** Whether this is the start of a check, and the plan stops a resource on its node that the check is ordered after. */
+function isStrandedCheck(
+  { operation, node }: PendingOperation,
+  graph: TransitionGraph | undefined,
+  { writer: { working } }: ControllerContext,
+): boolean {
+  const check = readPrimitive(configurationAt(working, lastWritten(working)), baseId(operation.resource.id));
+  if (check === undefined) return false;
+  const { passive, stateless } = traitsOf(agentOf(check), working);
+  if (!passive || !stateless) return false;
+
+  const predecessors = new Set(prerequisitesOf(working, check.id, "predecessors"));
+  return (graph?.synapses ?? []).some(
+    ({ action: { operation: verb, nodeId, primitive } }) =>
+      verb === "stop" && nodeId === `${node}` && predecessors.has(baseId(primitive?.id ?? "")),
+  );
 }
 
 function isSameAgent(one: Agent, other: Agent): boolean {
