@@ -146,6 +146,8 @@ test("the only node of a service runs it without a watchdog", () => {
 test("a start that waits for the lease fails, and names the disk", () => {
   const site = new Site(ONLY_N3);
   site.rebootWith("disk");
+  // A retry may be waiting for the lease now.
+  site.run(LONG_MS, () => site.xml(1).includes("fail-count-web"));
   assert.deepEqual(site.where("web"), []);
   assert.match(site.xml(1), /name="fail-count-web#start_0"/);
   assert.match(site.xml(1), /exit-reason="[^"]*\/dev\/shared/);
