@@ -44,7 +44,11 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
     return new Set(all.filter((id) => sets.has(related.setOf(id))));
   };
 
-  const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => before.primitiveOf(resource)));
+  // A retry clears its failure while it runs.
+  const retries = before.status.failures.filter(({ retry }) => retry?.state === "running");
+  const retried = new Set(retries.map(({ resource }) => before.primitiveOf(resource)));
+  const failed = before.status.failedOperations.map(({ resource }) => before.primitiveOf(resource));
+  const hasFailed = new Set([...failed, ...retried]);
   const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
   const corrected = correctedFailures(before.cib, after.cib, after.moment).map(({ resource }) => baseId(resource));
   const enabled = all.filter((id) => {
@@ -59,7 +63,7 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   const direct = new Set([...namedBy(goal, after), ...replanned, ...enabled]);
 
   const nearFailure = relatedTo([...hasFailed]);
-  const recovering = relatedTo([...hasFailed].filter((id) => isRecovering(before, id)));
+  const recovering = relatedTo([...hasFailed].filter((id) => retried.has(id) || isRecovering(before, id)));
   const watched = all.filter((id) => {
     if (direct.has(id) || !nearFailure.has(id)) return true;
 

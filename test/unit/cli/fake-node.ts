@@ -23,6 +23,7 @@ import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { isConfirmation } from "../../../runtime/model/cib/confirmation.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
 import type { AvailabilityRecord } from "../../../runtime/model/records/availability/record.ts";
+import { keepSafetyState, PLUGIN_LOCK } from "../../../runtime/model/records/safety-state.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
 import { problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
@@ -385,11 +386,14 @@ export class FakeNode {
 
     const edited = applyEdits(this.cib, change.edits);
     if (!edited.ok) return { outcome: "refused", code: edited.code, reason: edited.reason };
-    const next = childNamed(edited.cib, "configuration");
+    // As on a real coordinator, a whole configuration does not replace the cluster's records.
+    const isWhole = change.edits.some(({ edit }) => edit === "replace-configuration");
+    const cib = isWhole ? keepSafetyState(edited.cib, this.cib, ({ kind }) => kind === PLUGIN_LOCK).cib : edited.cib;
+    const next = childNamed(cib, "configuration");
     const problem = next && validateConfiguration(next).find((one) => one.severity === "error");
     if (problem) return { outcome: "refused", code: problem.code, reason: problemText(problem) };
     const before = durableDocument(this.cib);
-    this.cib = withAttributes(edited.cib, { epoch: `${version.epoch + 1}`, num_updates: "0" });
+    this.cib = withAttributes(cib, { epoch: `${version.epoch + 1}`, num_updates: "0" });
     const after = durableDocument(this.cib);
     const { why, id: requestId } = change;
     const at = { index: this.history.length + 1, primaryNumber: 1, epochMs: NOON_EPOCH_MS, durable: true };

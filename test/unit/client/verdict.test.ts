@@ -101,6 +101,8 @@ test("a stop succeeds although a start that was pending fails", () => {
   const idle = cluster.cib;
   cluster.faults.add("start web");
   change(cluster, (cib) => startEdits(cib, "web"));
+  // The start fails before the stop can cancel it.
+  cluster.run(1_000);
   // The wait begins with a CIB that has no result of the start yet.
   const { before, after } = change(cluster, (cib) => stopEdits(cib, "web"));
   const pending = (cib: Element) => ({

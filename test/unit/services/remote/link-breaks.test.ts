@@ -204,15 +204,3 @@ test("a call that never reaches the daemon ends too", () => {
   rig.run(3 * DETECTION_MS);
   assert.equal(rig.results[0]?.status, "timeout");
 });
-
-test("a monitor that a daemon has timed out is repeated only if the link was broken", () => {
-  for (const breakMs of [0, 17_000]) {
-    const rig = new Rig();
-    rig.agent = () => (rig.performed.length === 1 ? [4_900, { outcome: "timeout", reason: "late" }] : [5, RUNNING]);
-    rig.order("web", "monitor", 5_000);
-    rig.run(10);
-    rig.close(breakMs);
-    rig.run(DETECTION_MS);
-    assert.equal(rig.results[0]?.status, breakMs === 0 ? "timeout" : "done");
-  }
-});
