@@ -30,6 +30,11 @@ export const NEEDS: Readonly<Record<string, string>> = {
   [GROUPED]: FILE_SYSTEM,
 };
 
+export function withPrerequisites(service: string): string[] {
+  const needed = NEEDS[service];
+  return [service, ...(needed === undefined ? [] : withPrerequisites(needed))];
+}
+
 function monitor(id: string, seconds: number, role?: string): Element {
   return element("op", { id: `${id}-monitor-${seconds}`, name: "monitor", interval: `${seconds}s`, role });
 }

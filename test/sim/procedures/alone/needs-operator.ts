@@ -6,7 +6,7 @@ import type { Checker, NodeFacts, Observation } from "../../observations.ts";
 import { ANCHOR } from "../../remote/dials.ts";
 import { PROMOTABLE } from "../../resources/definitions.ts";
 import { FILE_SYSTEM } from "./cases.ts";
-import { NEEDS } from "./configuration.ts";
+import { withPrerequisites } from "./configuration.ts";
 import type { AloneSite, Machine } from "./site.ts";
 
 /** The waits that safety demands. */
@@ -140,9 +140,4 @@ export class NeedsOperator implements Checker {
     const { members, gone } = this.#site;
     return members.some((member) => gone.has(member)) && this.#failedStops.get(machine)?.has(service) === true;
   }
-}
-
-function withPrerequisites(service: string): string[] {
-  const needed = NEEDS[service];
-  return [service, ...(needed === undefined ? [] : withPrerequisites(needed))];
 }

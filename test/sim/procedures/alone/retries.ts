@@ -1,7 +1,8 @@
 // Violations of the rules for retries. Both checkers know only what the agents and the pager see.
 
 import type { Checker, Observation } from "../../observations.ts";
-import { serviceOf } from "../../resources/definitions.ts";
+import { PROMOTABLE, serviceOf } from "../../resources/definitions.ts";
+import { NEEDS, withPrerequisites } from "./configuration.ts";
 import type { AloneSite } from "./site.ts";
 
 /** The reaction to an event is over after this time: a start's timeout, or the longest backoff of a restart. */
@@ -19,7 +20,10 @@ function isMembershipChange(seen: Observation): boolean {
 
 const MEMBERSHIP = ["view", "standing", "power", "remote-attached", "event"] as const;
 
-/** Violation: a healthy service is stopped or demoted, although nothing has happened lately but retries. */
+/**
+ * Violation: a healthy service is stopped or demoted, although nothing has happened lately but retries. The exception is
+ * the failover of a service that is down, and that has been waiting for a replica to promote.
+ */
 export class RetryDisturbs implements Checker {
   readonly name = "retry-disturbs";
   readonly sees = [...MEMBERSHIP, "agent-call", "resource"] as const;
@@ -53,7 +57,8 @@ export class RetryDisturbs implements Checker {
     if (verb === "monitor" && isSpoilt && (this.#healthy.has(key) || programs?.failsStop(service)))
       this.#causeMs = nowMs;
     if (verb === "start" || verb === "promote") {
-      if (!this.#tried.has(key + verb)) this.#causeMs = nowMs;
+      const allowsFailover = service === PROMOTABLE && verb === "start" && !isSpoilt && this.#isDependentStuck();
+      if (!this.#tried.has(key + verb) || allowsFailover) this.#causeMs = nowMs;
       if (isSpoilt) this.#tried.add(key + verb);
       else this.#tried.delete(key + verb);
       if (isSpoilt) this.#healthy.delete(key);
@@ -67,6 +72,16 @@ export class RetryDisturbs implements Checker {
     return wasHealthy && quietMs > REACTION_MS
       ? `${verb} of ${key}, after ${Math.round(quietMs / 1_000)} quiet s`
       : undefined;
+  }
+
+  /** Whether a service that must run with the primary is down, and has failed to start on the primary's machine. */
+  #isDependentStuck(): boolean {
+    const { machines } = this.#site;
+    const primary = machines.find((machine) => machine.state(PROMOTABLE) === "promoted");
+    return Object.keys(NEEDS)
+      .filter((service) => withPrerequisites(service).includes(PROMOTABLE))
+      .filter((service) => machines.every((machine) => machine.state(service) !== "running"))
+      .some((service) => this.#tried.has(`${service} on ${primary?.name}start`));
   }
 }
 
