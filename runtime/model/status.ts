@@ -151,7 +151,8 @@ export function* statusSteps(
     ...given({ plugins: extras.plugins, patch: patchStatus(cib) }),
     leftBehind: leftBehind(cib, extras.epochMs ?? 0, extras.zoneMinutes).map((one) => ({
       ...one,
-      ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
+      // The age of the stop would read as the length of the wait.
+      ...(one.startsAt === undefined && given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] })),
       ...given({ reason: extras.reasons?.find(({ element }) => element === one.element)?.reason }),
     })),
     problems: [],

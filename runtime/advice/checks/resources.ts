@@ -173,7 +173,8 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
 /** What keeps all resources from starting, if anything. */
 function commonCause({ fencing, maintenance, leftBehind }: ClusterStatus): CommonCause | undefined {
   // `leftBehind` lists the overrides that operators have left in force, such as a stop of the whole cluster.
-  if (leftBehind.some(({ kind }) => kind === "stopped")) return "stopped";
+  const stop = leftBehind.find(({ kind }) => kind === "stopped");
+  if (stop !== undefined) return stop.startsAt === undefined ? "stopped" : stop;
   if (maintenance) return "maintenance";
   return fencing.enabled && fencing.devices === 0 ? "no-fence-device" : undefined;
 }

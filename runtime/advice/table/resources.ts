@@ -6,6 +6,7 @@ import { describeLoop } from "../../model/records/transition-loop.ts";
 import { failCountText, named, sentence } from "../../model/status/format.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../../model/status/reports.ts";
 import type { Activity, LeftBehind, ResourceStatus } from "../../model/status/schema.ts";
+import { capitalized } from "../../model/values/wording.ts";
 import type { Problem } from "../problem.ts";
 import * as phrases from "./phrases.ts";
 import { type Names, quoting, type Section, type Wording, withFix } from "./row.ts";
@@ -20,7 +21,14 @@ const COMMON_CAUSES = {
   },
   "no-fence-device": { cause: "There is no fence device." },
 };
-export type CommonCause = keyof typeof COMMON_CAUSES;
+/** One of those, or the stop of a cluster that starts again by itself. */
+export type CommonCause = keyof typeof COMMON_CAUSES | LeftBehind;
+
+function commonCauseParts(cause: CommonCause) {
+  if (typeof cause === "string") return COMMON_CAUSES[cause];
+  const fix = "No command is needed. This one starts the services now.";
+  return { cause: sentence(capitalized(cause.text)), fix, command: cause.command };
+}
 
 const notRunning = (ids: Names) => ({ title: `${phrases.subject(ids, "does", "do")} not run` });
 
@@ -114,7 +122,7 @@ export const RESOURCES = {
     severity: "critical",
     isTransient: true,
     meaning: "Resources wait for the start of the cluster, the end of maintenance, or a fence device.",
-    describe: (ids: Names, cause: CommonCause) => ({ ...notRunning(ids), ...COMMON_CAUSES[cause] }),
+    describe: (ids: Names, cause: CommonCause) => ({ ...notRunning(ids), ...commonCauseParts(cause) }),
   },
   "resources-unprobed": {
     severity: "critical",

@@ -8,8 +8,9 @@ import { literalValue } from "../cib/attribute-sets.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { configSection, configuredNode } from "../cib/sections.ts";
 import { nodeState, nodeStates } from "../cib/status-section.ts";
+import { commandLine } from "../command-line.ts";
 import { isTrue } from "../values/text.ts";
-import { listed } from "../values/wording.ts";
+import { listed, plural } from "../values/wording.ts";
 
 /** The id of that property set, and the prefix of all related ids. */
 export const HOLD = "systole-cluster-stop";
@@ -123,16 +124,39 @@ export function startTimeOf(cib: Element): string | undefined {
   return nodeStates(cib).find(({ attributes }) => STARTS_AT in attributes)?.attributes[STARTS_AT];
 }
 
-export function formatNodeIds(cib: Element, ids: readonly string[]): string {
-  return listed(ids.map((id) => configuredNode(cib, id)?.attributes["uname"] ?? id));
+function nodeNames(cib: Element, ids: readonly string[]): string[] {
+  return ids.map((id) => configuredNode(cib, id)?.attributes["uname"] ?? id);
 }
 
-/** Says for which nodes the automatic start waits, and until when. Undefined unless it waits. */
-export function formatStartWait(cib: Element): string | undefined {
+export function formatNodeIds(cib: Element, ids: readonly string[]): string {
+  return listed(nodeNames(cib, ids));
+}
+
+/** The wait of the automatic start for missing nodes. All views take their wording from here. */
+export interface StartWait {
+  /** In ISO 8601. */
+  readonly until: string;
+  /** A clause that says which nodes are awaited, and when the services start without them. */
+  readonly text: string;
+  /** The command that starts the services at once. */
+  readonly command: string;
+}
+
+/** Undefined unless the automatic start waits. */
+export function startWaitOf(cib: Element): StartWait | undefined {
   const until = startTimeOf(cib);
   if (until === undefined) return undefined;
 
   const members = nodesBefore(cib).filter((id) => nodeState(cib, id)?.attributes[STARTS_AT] === undefined);
-  const names = formatNodeIds(cib, [...members, ...missingRemoteNodes(cib)]);
-  return `the cluster was stopped, and waits for ${names || "its nodes"} until ${until}`;
+  const names = nodeNames(cib, [...members, ...missingRemoteNodes(cib)]);
+  const [are, them] = [plural(names.length, "is", "are"), plural(names.length, "it", "them")];
+  return {
+    until,
+    text: `the cluster was stopped, and starts its services when ${listed(names) || "its nodes"} ${are} back, or without ${them} at ${until}`,
+    command: commandLine("cluster", "start", ...(names.length === 0 ? [] : ["--without", names.join(",")])),
+  };
+}
+
+export function formatStartWait(cib: Element): string | undefined {
+  return startWaitOf(cib)?.text;
 }

@@ -200,10 +200,12 @@ function failedOperationText(same: SameFailure): string {
 }
 
 /** "web prefers node1 because of a move, for 3 days; "systole resource clear web" ends it" */
-export function leftBehindText({ text, command, sinceEpochMs, reason }: LeftBehind, nowEpochMs: number): string {
+export function leftBehindText(override: LeftBehind, nowEpochMs: number): string {
+  const { text, command, startsAt, sinceEpochMs, reason } = override;
   const age =
     sinceEpochMs === undefined ? "" : `, for ${formatRoughDuration(Math.round((nowEpochMs - sinceEpochMs) / 1000))}`;
-  return `${text}${age}${reason === undefined ? "" : ` (${reason})`}; "${command}" ends it`;
+  const effect = startsAt === undefined ? "ends it" : "starts them now";
+  return `${text}${age}${reason === undefined ? "" : ` (${reason})`}; "${command}" ${effect}`;
 }
 
 const FENCING_TONES = { pending: "warn", done: "plain", failed: "bad" } as const;

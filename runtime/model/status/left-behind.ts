@@ -10,7 +10,7 @@ import { unmanages } from "../cib/resource-settings.ts";
 import { isResource } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
-import { formatStartWait, HOLD, holdOf } from "../records/cluster-stop.ts";
+import { HOLD, holdOf, startWaitOf } from "../records/cluster-stop.ts";
 import { handoverId } from "../records/handover.ts";
 import { lifetimeOf } from "../records/lifetimes.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
@@ -40,10 +40,14 @@ function withEnd(override: Override, cib: Element): Override {
 }
 
 function stoppedCluster(cib: Element): Override[] {
-  const hold = holdOf(cib);
-  const wait = formatStartWait(cib);
-  const text = wait ? `${wait}; then its services start` : "managed services are kept stopped by a stop of the cluster";
-  return hold === undefined ? [] : [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
+  if (holdOf(cib) === undefined) return [];
+
+  const wait = startWaitOf(cib);
+  if (wait !== undefined)
+    return [{ kind: "stopped", text: wait.text, command: wait.command, element: HOLD, startsAt: wait.until }];
+
+  const text = "managed services are kept stopped by a stop of the cluster";
+  return [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
 }
 
 /** An option that is in effect, with the id of its nvpair. */

@@ -340,7 +340,12 @@ const LeftBehindSchema = Type.Object({
   resource: Type.Optional(Type.String({ description: "The resource that is moved, unmanaged or in maintenance." })),
   metaAttribute: Type.Optional(Type.String({ description: "The meta attribute of the resource that sets it." })),
   element: Type.Optional(Type.String({ description: "Id of the element of the CIB that sets it." })),
-  sinceEpochMs: Type.Optional(Type.Number({ description: "Absent when the history does not go back so far." })),
+  startsAt: Type.Optional(
+    Type.String({ description: "When a stopped cluster starts without its missing nodes, in ISO 8601." }),
+  ),
+  sinceEpochMs: Type.Optional(
+    Type.Number({ description: "Absent with `startsAt`, and when the history does not go back so far." }),
+  ),
   reason: Type.Optional(Type.String({ description: "The --reason of the command that has set it." })),
 });
 export type LeftBehind = Static<typeof LeftBehindSchema>;

@@ -16,6 +16,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "clone-banned": "its clone may not run on the node",
   "clone-max": "its clone has reached clone-max",
   "clone-node-max": "the node has reached clone-node-max",
+  "cluster-stopped": "the cluster was stopped with `cluster stop`, and has not started again",
   colocation: "it is colocated with another resource",
   "colocation-blocked": "the resource that it is colocated with is blocked",
   container: "it runs inside of a container or guest only",

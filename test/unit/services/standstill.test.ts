@@ -5,11 +5,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
+import { problemLine } from "../../../runtime/advice/problem.ts";
+import { whyLines } from "../../../runtime/client/explain.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import { holdOf, startTimeOf } from "../../../runtime/model/records/cluster-stop.ts";
+import { HOLD, holdOf, startTimeOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
 import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { MISSING_NODES_WAIT_MS } from "../../../runtime/services/controller/maintenance/cluster-restart.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
@@ -196,6 +200,19 @@ test("with quorum, the automatic start waits five minutes and alerts, and then s
   assert.deepEqual(running(cluster), SERVICES);
   assert.equal(cluster.whenEvent({ kind: "fence" }, onMs), undefined);
   assert.doesNotMatch(cluster.xml(1), /systole-cluster-stop|systole-starts-at/);
+});
+
+test("the status, its problem and `why` name the awaited node and the time of the start", () => {
+  const cluster = partlyBack(scattered(3), [1, 2]);
+  cluster.run(60_000);
+  const { cib } = cluster.node(2).machine;
+  const status = clusterStatus(cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs, changedAt: { [HOLD]: EPOCH_MS } });
+  const waiting = resourceProblems(status).find(({ code }) => code === "resources-waiting") ?? assert.fail();
+  const [stop] = status.leftBehind;
+
+  for (const text of [stop.text, problemLine(waiting), whyLines(cib, status, "a").join()])
+    assert.match(text, new RegExp(` n3 .*${startTimeOf(cib)}`));
+  assert.deepEqual([waiting.command, stop.sinceEpochMs], ["systole cluster start --without n3", undefined]);
 });
 
 test("the next coordinator continues the wait for missing nodes", () => {

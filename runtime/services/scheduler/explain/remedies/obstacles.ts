@@ -1,5 +1,6 @@
-// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, a node that cannot be
-// fenced, and a rule that waits for a ping result. The search gives advice for them instead of a change.
+// Obstacles that must not be configured away: a missing quorum or fence device, a stopped cluster, a lost carrier, a
+// node that cannot be fenced, and a rule that waits for a ping result. The search gives advice for them instead of a
+// change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
@@ -13,11 +14,13 @@ import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
 import { traitsOf, traitValues } from "../../../../model/plugins/traits.ts";
 import { carrierAttribute } from "../../../../model/records/carrier.ts";
+import { holdOf, startWaitOf } from "../../../../model/records/cluster-stop.ts";
 import { primitivesById } from "../../../../model/records/preflight.ts";
 import { fencingLossText, readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../../../model/records/unfenceable.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
+import { capitalized } from "../../../../model/values/wording.ts";
 import { byPrimitive } from "../../by-primitive.ts";
 import type { Reason, Schedule } from "../../result.ts";
 import type { Objective } from "./effects.ts";
@@ -25,6 +28,7 @@ import type { Objective } from "./effects.ts";
 /** The codes of the reasons whose texts are whole sentences. */
 export const OBSTACLES: ReadonlySet<string> = new Set([
   "carrier",
+  "cluster-stopped",
   "fence-device-needed",
   "ping-failed",
   "ping-pending",
@@ -38,6 +42,17 @@ export function missingQuorum(cib: Element): Reason | undefined {
   if (isTrue(cib.attributes["have-quorum"]) || (policy === "ignore" && !startsNeedQuorum(cib))) return undefined;
   const text = "this partition has no quorum, and without it nothing can be changed. Start the nodes that are missing";
   return { code: "no-quorum", text };
+}
+
+/** The advice after `cluster stop`, whose properties only the start of the cluster removes. */
+export function stoppedCluster(cib: Element): Reason | undefined {
+  if (holdOf(cib) === undefined) return undefined;
+
+  const wait = startWaitOf(cib);
+  const text = wait
+    ? `${capitalized(wait.text)}. To start them now: ${wait.command}`
+    : `The cluster was stopped. Start it: ${commandLine("cluster", "start")}`;
+  return { code: "cluster-stopped", text };
 }
 
 /** The advice to add a fence device. Undefined if there is one, or fencing is disabled. */

@@ -17,7 +17,7 @@ import { type Effect, effectsOf, fencedBy, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
-import { lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle } from "./obstacles.ts";
+import { lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle, stoppedCluster } from "./obstacles.ts";
 import type { ChangePart } from "./proposal.ts";
 
 export const MAX_TRIALS = 600;
@@ -80,8 +80,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const { cib, resource, node, goal = "runs", schedule, plan = schedule(cib), maxTrials = MAX_TRIALS } = search;
   if (isReached(cib, resource, node, goal, plan)) return {};
 
-  const inquorate = missingQuorum(cib);
-  if (inquorate !== undefined) return { none: inquorate };
+  const standstill = missingQuorum(cib) ?? (goal === "absent" ? undefined : stoppedCluster(cib));
+  if (standstill !== undefined) return { none: standstill };
 
   const excerpt = search.excerpt ?? excerptsOf(cib)(resource);
   const neighbours = neighboursOf(excerpt.cib, resource);
