@@ -8,10 +8,14 @@ import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
 import { distinct, type Problem } from "../../advice/problem.ts";
 import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { faultProblem, problem } from "../../advice/table.ts";
+import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
-import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
+import { hasNotReady, hasSurveys, preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
+import { listed } from "../../model/values/wording.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -23,7 +27,7 @@ const RECHECK_MS = 3_000;
 
 /** What follows from the failure, by the operation that brings a service to a node. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
-  ["start", "It is stopped first, and is down until it has started elsewhere."],
+  ["start", "It is stopped first, and is down until a start succeeds."],
   ["migrate_from", "After a failed migration it is stopped and started again."],
 ]);
 
@@ -71,6 +75,29 @@ function interruptedOn(snapshot: Snapshot, id: string): string[] {
   return actions.flatMap(({ operation, node }) => (operation === "stop" || operation === "demote" ? (node ?? []) : []));
 }
 
+/** The CIB as it would be after a failed start on each node where a preflight check has failed. */
+function withFailedStarts({ cib, moment }: Snapshot, nodes: readonly string[]): Element {
+  const ids = [...primitivesById(configurationAt(cib, moment)).keys()];
+  let result = cib;
+  for (const node of nodes.filter((name) => hasNotReady(cib, name)))
+    for (const id of ids.filter((one) => preflightOf(cib, one, node, moment).state === "not-ready"))
+      result = editNodeState(result, node, (state) =>
+        withTransientAttribute(state, `fail-count-${id}#start_0`, "INFINITY"),
+      );
+  return result;
+}
+
+/** The problem of the running services that the plan keeps up, but that have no node left once those starts fail. */
+function strandedServices(after: Snapshot, failed: Snapshot): Problem[] {
+  const isPlaced = (snapshot: Snapshot, id: string) =>
+    snapshot.planned(id).placements.some(({ node, role }) => node !== undefined && role !== "Stopped");
+  const ids = after.services.filter((id) => after.running(id).length > 0 && isPlaced(after, id) && !isPlaced(failed, id));
+  if (ids.length === 0) return [];
+
+  const text = `No node that is left can start ${listed(ids)}, so ${ids.length === 1 ? "it" : "they"} will be down.`;
+  return [problem("not-running", text, ids.join(", "))];
+}
+
 /**
  * Makes the nodes repeat their checks, because a file may have been edited since the last ones. If the new checks are
  * slow or refused, the last results count.
@@ -87,7 +114,7 @@ export async function recheckTargets(session: Session): Promise<void> {
 /**
  * The problems of the starts, promotions and stops that the change adds to the plan. For a move, only the first that
  * applies is reported: a failed preflight, a doubt whether the node can be fenced (`leaseDoubt`), or data that the node
- * lacks.
+ * lacks. If no other node can step in after a failed preflight, a further problem says that the service will be down.
  */
 export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
@@ -129,9 +156,12 @@ export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
     });
   });
 
+  const hasFailingStart = unready.some(({ code }) => code === "preflight");
+  const stranded = hasFailingStart ? strandedServices(after, snapshotOf(withFailedStarts(after, nodes), epochMs)) : [];
+
   const unrestartable = [...after.primitives.keys()].flatMap((id) => {
     const added = interruptedOn(after, id).filter((node) => !interruptedOn(before, id).includes(node));
     return restartFaults(change.after, after.moment, added, [id]).map(faultProblem);
   });
-  return [...unready, ...unrestartable, ...distinct(lacking)];
+  return [...unready, ...stranded, ...unrestartable, ...distinct(lacking)];
 }

@@ -84,3 +84,17 @@ export function severityOfEdit(resources: string): string {
   const [comparison] = new Comparisons(comparedCib(resources, lists), MOMENT, ["n1", "n2"]).of("db");
   return comparison?.differences[0]?.severity ?? "none";
 }
+
+/** The preflight check of "db" fails on these nodes. */
+export function withUnready(cib: Element, nodes: readonly string[]): Element {
+  const resource = primitivesById(configurationAt(cib, MOMENT)).get("db") ?? assert.fail();
+  const edits = nodes.flatMap((node) => {
+    const result = { state: "not-ready", reason: "The unit db.service does not exist." } as const;
+    const text = preflightText([[definitionOn(cib, resource, node, MOMENT), result]], new Set());
+    return attributeEdit(cib, node.slice(1), PREFLIGHT_ATTRIBUTE, text) ?? [];
+  });
+
+  const edited = applyEdits(cib, edits);
+  assert.ok(edited.ok);
+  return edited.cib;
+}
