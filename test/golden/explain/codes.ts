@@ -84,6 +84,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "ping-pending": "a rule waits for the first ping result of the node",
   "ping-stopped": "a rule needs a ping result, and the ping resource does not run on the node",
   "plan-unsafe": "the verifier has dropped the action from the plan",
+  preflight: "its preflight check, or that of a resource that would move with it, fails on the node",
   probe: "it is not known whether it runs there",
   "probe-impossible": "a node cannot be probed",
   "promoted-max": "its clone has reached promoted-max",

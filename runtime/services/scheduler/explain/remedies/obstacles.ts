@@ -1,6 +1,6 @@
 // Obstacles that must not be configured away: a missing quorum or fence device, a stopped cluster, a lost carrier, a
-// node that cannot be fenced, and a rule that waits for a ping result. The search gives advice for them instead of a
-// change.
+// node that cannot be fenced, a failed preflight check, and a rule that waits for a ping result. The search gives
+// advice for them instead of a change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
@@ -15,7 +15,7 @@ import { findAnyNode } from "../../../../model/edits/plan.ts";
 import { traitsOf, traitValues } from "../../../../model/plugins/traits.ts";
 import { carrierAttribute } from "../../../../model/records/carrier.ts";
 import { holdOf, startWaitOf } from "../../../../model/records/cluster-stop.ts";
-import { primitivesById } from "../../../../model/records/preflight.ts";
+import { preflightOf, primitivesById } from "../../../../model/records/preflight.ts";
 import { fencingLossText, readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../../../model/records/unfenceable.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
@@ -33,6 +33,7 @@ export const OBSTACLES: ReadonlySet<string> = new Set([
   "ping-failed",
   "ping-pending",
   "ping-stopped",
+  "preflight",
   "unfenceable",
 ]);
 
@@ -93,6 +94,18 @@ export function lostFencing(cib: Element, plan: Schedule, { primitives, node }: 
 
   const text = `${node} ${fencingLossText(loss)}. "systole status" on ${node} says why.`;
   return { code: "unfenceable", text, node };
+}
+
+/** The advice that replaces a change which would start one of these primitives on a node that cannot start it. */
+export function failedPreflight(cib: Element, primitives: readonly string[], node: string): Reason | undefined {
+  for (const resource of primitives) {
+    const result = preflightOf(cib, resource, node, lastWritten(cib));
+    if (result.state !== "not-ready") continue;
+
+    const text = `${resource} cannot start on ${node}: ${result.reason.replace(/\.?$/, ".")} Repair that first.`;
+    return { code: "preflight", text, node, resource };
+  }
+  return undefined;
 }
 
 /**

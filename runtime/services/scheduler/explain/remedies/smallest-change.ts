@@ -17,7 +17,7 @@ import { type Effect, effectsOf, fencedBy, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
-import { lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle, stoppedCluster } from "./obstacles.ts";
+import { failedPreflight, lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle, stoppedCluster } from "./obstacles.ts";
 import type { ChangePart } from "./proposal.ts";
 
 export const MAX_TRIALS = 600;
@@ -92,7 +92,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const obstacle =
     lostCarrier(cib, plan, objective) ??
     lostFencing(cib, plan, objective) ??
-    (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
+    (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib)) ??
+    (goal === "absent" ? undefined : failedPreflight(cib, objective.primitives, node));
   if (obstacle !== undefined) return { none: obstacle };
 
   let trialsLeft = maxTrials - 1;
@@ -132,8 +133,17 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const effects = everywhere ?? tried.get(found);
   assert(effects !== undefined, "a change is found by a trial that succeeds");
 
+  const unready = failedPreflight(cib, arrivalsOn(node, effects), node);
+  if (unready !== undefined) return { none: unready };
+
   const change = { edits: editsOf(needed), parts, effects };
   return { change: excerpt.share === 1 || everywhere !== undefined ? change : { ...change, moreMayMove: true } };
+}
+
+/** The primitives that the side effects bring to the node. */
+function arrivalsOn(target: string, effects: readonly Effect[]): string[] {
+  const arrivals = effects.filter(({ effect, node, to }) => (effect === "starts" ? node : to) === target);
+  return arrivals.flatMap(({ resource }) => resource ?? []);
 }
 
 /**

@@ -6,6 +6,8 @@ import { test } from "node:test";
 import { reportOn } from "../../../../../../runtime/client/explain.ts";
 import { reportLines } from "../../../../../../runtime/services/scheduler/explain/format-report.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
+import { location, service, settledCluster } from "../../../../advice/forecast/fixtures.ts";
+import { withUnready } from "../../../../advice/standbys/fixtures.ts";
 import { agentWith, installed } from "../../../../model/plugins/third-party.ts";
 
 const primitive = (id: string, type = "Dummy"): string =>
@@ -91,3 +93,15 @@ test("a blocked stop names the dependent as such", () => {
 
   assert.match(why(UNFENCED, ...lines), /app, which depends on it/);
 });
+
+for (const resource of ["db", "web"])
+  test(`no move of ${resource} is advised to a node that cannot start db`, () => {
+    const constraints = `${location("db", "n1", 100)}<rsc_colocation id="c" rsc="web" with-rsc="db" score="INFINITY"/>`;
+    const { cib } = settledCluster({ resources: service("db") + service("web"), constraints }).node(1).machine;
+    const [instance] = reportOn(withUnready(cib, ["n2"]), 1_000_600, { resource }).instances;
+
+    const advice = instance.nodes.flatMap(({ node, changes }) =>
+      changes.map(({ none }) => `${node} ${none?.code ?? "change"}`),
+    );
+    assert.deepEqual(advice, ["n2 preflight", "n3 change"]);
+  });
