@@ -96,7 +96,7 @@ export const RESOURCES = {
   },
   "resource-failures": {
     severity: "expected",
-    meaning: "A resource has failed in the last ten minutes, or a failure bans it from a node.",
+    meaning: "A resource has recovered in the last ten minutes, or a failure bans it from a node.",
     describe: (history: phrases.FailureHistory) => {
       const [first, second] = history.failures;
       const nodes = history.failures.map(({ node }) => node);

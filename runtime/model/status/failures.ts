@@ -1,7 +1,7 @@
 // Builds the failures of the status from the fail counts and the records of retries.
 
 import type { QuorumState } from "../../kernel/messages.ts";
-import { given } from "../../kernel/objects.ts";
+import { given, groupBy } from "../../kernel/objects.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { baseId } from "../cib/resources.ts";
 import { parseRetry, RETRY_PREFIX, retryEpochMs } from "../records/retries.ts";
@@ -12,7 +12,7 @@ import type { NodeFacts } from "./nodes.ts";
 import type { Failure, Retry } from "./schema.ts";
 
 const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;
-/** A failure is past after this time, unless it still costs its resource a node. */
+/** A failure is past this long after the recovery, unless it still costs its resource a node. */
 const PAST_AFTER_MS = 10 * 60_000;
 
 export function failuresOf(
@@ -25,15 +25,28 @@ export function failuresOf(
   const coordinator = quorumState?.view.members.find(({ id }) => id === quorumState.coordinator);
   const hasRetries = coordinator === undefined || coordinator.featureLevel >= FEATURES.retries;
   const excluded = new Set(histories.filter(({ isExcluded }) => isExcluded).map(({ id, node }) => `${id} ${node}`));
+  const byResource = groupBy(histories, ({ id }) => id);
   const isPast = (failure: Failure): boolean => {
     const { resource, node, retry, lastFailureEpochSeconds: last } = failure;
     const costsNode = retry ? retry.state !== "standby" : isBan(failure) || excluded.has(`${resource} ${node}`);
-    return !costsNode && last !== undefined && epochMs - last * 1_000 >= PAST_AFTER_MS;
+    if (costsNode || last === undefined) return false;
+    return epochMs - recoveryEpochMs(last * 1_000, byResource.get(resource) ?? []) >= PAST_AFTER_MS;
   };
 
   return nodes
     .flatMap((node) => failuresOn(node, configured, hasRetries && node.state === "online"))
     .map((failure) => (isPast(failure) ? { ...failure, isPast: true } : failure));
+}
+
+/**
+ * When the resource was back after a failure: at the end of its start or promotion. The history has only the last of
+ * these, so one that began after the failure was past is taken for a later move or restart, which renews no warning.
+ */
+function recoveryEpochMs(failedEpochMs: number, histories: readonly ResourceOnNode[]): number {
+  const ends = histories.flatMap(({ activation }) =>
+    activation !== undefined && activation.beginEpochMs < failedEpochMs + PAST_AFTER_MS ? activation.endEpochMs : [],
+  );
+  return Math.max(failedEpochMs, ...ends);
 }
 
 export function isBan({ count, threshold = 0 }: Failure): boolean {

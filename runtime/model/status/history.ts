@@ -9,6 +9,7 @@ import { doubtOf } from "../history/doubts.ts";
 import { type Entry, entriesOf, isCancelledStart, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
 import { sparedProgress } from "../history/stop-rules.ts";
+import { leadingInteger } from "../values/score.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 export interface ResourceOnNode {
@@ -28,6 +29,14 @@ export interface ResourceOnNode {
   readonly needsFence: boolean;
   /** It is blocked, because the fence that its failure calls for has to wait. */
   readonly awaitsFence: boolean;
+  /** The start or promotion by which it is active, if the history still has that. */
+  readonly activation?: Activation;
+}
+
+export interface Activation {
+  readonly beginEpochMs: number;
+  /** Infinite while the operation is pending. */
+  readonly endEpochMs: number;
 }
 
 export const PENDING: Readonly<Record<string, string>> = {
@@ -116,7 +125,18 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const hasFailures = state.failures.length > 0;
   const needsFence = stopFailed && !isBlocked && onFail !== "ignore";
   const isExcluded = state.excludes !== undefined;
-  return { id, base, agent, node, activity, failedOperations, hasFailures, isExcluded, needsFence, awaitsFence };
+  const facts = { hasFailures, isExcluded, needsFence, awaitsFence, ...given({ activation: activationIn(entries) }) };
+  return { id, base, agent, node, activity, failedOperations, ...facts };
+}
+
+function activationIn(entries: readonly Entry[]): Activation | undefined {
+  const last = entries.findLast(({ operation }) => operation in PENDING);
+  if (last?.operation !== "start" && last?.operation !== "promote") return undefined;
+
+  const beginEpochMs = last.epochSeconds * 1_000;
+  if (last.status === STATUS.pending) return { beginEpochMs, endEpochMs: Number.POSITIVE_INFINITY };
+  if (last.status !== STATUS.done || last.result !== OCF.ok) return undefined;
+  return { beginEpochMs, endEpochMs: beginEpochMs + (leadingInteger(last.element.attributes["exec-time"] ?? "") ?? 0) };
 }
 
 function waitsForFence(failure: Entry, onFail: string | undefined, { nodeState }: HistoryContext): boolean {

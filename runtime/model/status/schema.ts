@@ -196,7 +196,7 @@ const FailureSchema = Type.Object({
   lastFailureEpochSeconds: Type.Optional(Type.Integer()),
   retry: Type.Optional(RetrySchema),
   isPast: Type.Optional(
-    Type.Literal(true, { description: "It is ten minutes old, and does not keep the resource from any node." }),
+    Type.Literal(true, { description: "The recovery is ten minutes old, and the failure costs the resource no node." }),
   ),
 });
 export type Failure = Static<typeof FailureSchema>;

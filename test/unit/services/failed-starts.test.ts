@@ -345,3 +345,28 @@ test("a crash stops being a problem after ten minutes, and its fail count stays"
   site.run(MINUTE_MS);
   assert.deepEqual([site.problems, site.status.failures.map(({ count }) => count)], [[], [1]]);
 });
+
+for (const cause of ["standby", "slow start"])
+  test(`the ten minutes count from the recovery, also after nine minutes of a ${cause}`, () => {
+    const site = new Site({ count: 1, failing: /^$/ });
+    if (cause === "slow start") site.agentMs.set("start app", 9 * MINUTE_MS);
+    site.node(1).services.delete("app");
+    site.run(MINUTE_MS, () => site.status.failures.length > 0);
+    if (cause === "standby") site.input(1, { type: "attribute", name: "standby", value: "true" });
+    site.run(9 * MINUTE_MS);
+    site.input(1, { type: "attribute", name: "standby", value: null });
+
+    site.run(9.5 * MINUTE_MS);
+    assert.deepEqual(site.problems, ["resource-failures 1"]);
+    site.run(MINUTE_MS);
+    assert.deepEqual(site.problems, []);
+  });
+
+test("a later move does not bring back the warning for a past failure", () => {
+  const site = new Site({ failing: /^$/ });
+  site.node(1).services.delete("app");
+  site.run(11 * MINUTE_MS);
+  site.input(1, { type: "attribute", name: "standby", value: "true" });
+  site.run(5_000);
+  assert.deepEqual([site.where("app"), site.status.failures.length, site.problems], [["n2"], 1, []]);
+});
