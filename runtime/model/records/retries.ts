@@ -5,7 +5,11 @@
 import { backoff } from "../../kernel/backoff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { literalValue } from "../cib/attribute-sets.ts";
+import { OCF } from "../cib/ocf-codes.ts";
 import { findNodeState, nodeStates } from "../cib/status-section.ts";
+import { entriesOf, historiesOf } from "../history/entries.ts";
+import { parseScore } from "../values/score.ts";
 
 export const RETRY_PREFIX = "systole-retry-";
 
@@ -95,6 +99,27 @@ export function hasRunningRetry(cib: Element): boolean {
 /** Whether an attempt is under way. That lasts until its start has succeeded, or until the stop after its failure. */
 export function isRetrying(cib: Element, node: string | undefined, resource: string | undefined): boolean {
   return node !== undefined && resource !== undefined && retryOn(cib, node, resource)?.state === "running";
+}
+
+/**
+ * Whether the instance is between attempts of a promotion that keeps failing. That is so from the second failure in a
+ * row, or from the first after a retry, until a promotion succeeds or the backoff starts over. `failsNow`: a further
+ * failure is about to be recorded.
+ */
+export function isRetryingPromotion(cib: Element, node: string, resource: string, epochMs: number, failsNow: boolean) {
+  const state = findNodeState(cib, node);
+  const read = (prefix: string) =>
+    literalValue(childNamed(state, "transient_attributes"), "instance_attributes", `${prefix}-${resource}#promote_0`);
+  const isRecent = Math.abs(epochMs - Number(read("last-failure")) * 1_000) <= BACKOFF_RESET_MS;
+  const followsRetry = retriesIn(state).has(resource);
+  if (failsNow) return isRecent || followsRetry;
+  if (!isRecent || state === undefined) return false;
+
+  const history = historiesOf(state).find(({ attributes }) => attributes["id"] === resource);
+  const isPromoted =
+    history !== undefined &&
+    entriesOf(history).some(({ operation, result }) => operation === "promote" && result === OCF.ok);
+  return !isPromoted && (followsRetry || (parseScore(read("fail-count") ?? "0") ?? 0) > 1);
 }
 
 /** Whether a failure of this operation repeats one that was reported, and so needs no alert or incident of its own. */

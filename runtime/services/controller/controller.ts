@@ -278,7 +278,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       emit: (effect) => this.#emit(effect),
       report: (event) => this.#report(event),
       reportOperation: (event) => {
-        if (!isOfFailedRetry(event, writer.working)) this.#report({ kind: "operation", ...event });
+        if (!isOfFailedRetry(event, writer.working, context.epochMs)) this.#report({ kind: "operation", ...event });
       },
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#admission.incarnationOf(id)),
       restartOf: (id) => this.#admission.restartOf(id),

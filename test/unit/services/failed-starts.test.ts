@@ -337,6 +337,40 @@ test("a promotion that keeps failing without a ban sends one alert", () => {
   );
 });
 
+function failingPromotion(code: number): Site {
+  const resources = `<clone id="c">${pairs("meta_attributes", "c-m", { promotable: "true" })}${primitive("app")}</clone>`;
+  const site = new Site({ count: 1, resources, failing: /^promote/, code });
+  site.input(1, { type: "attribute", name: "master-app", value: "10" });
+  site.run(5_000);
+  return site;
+}
+
+for (const [name, code, logged] of [
+  ["without a ban", OCF.genericError, []],
+  ["with a ban", OCF.invalidParameter, []],
+] as const)
+  test(`the history has the first failure and the success of a retried promotion: ${name}`, () => {
+    const site = failingPromotion(code);
+    const countOf = (wanted: string) => site.events.filter((event) => event.code === wanted).length;
+    site.run(10_000);
+    const known = site.events.length;
+    site.run(20 * MINUTE_MS);
+    assert.ok(site.failedCalls.length > 5);
+    assert.deepEqual([...new Set(site.events.slice(known).map((event) => event.code))], logged);
+
+    site.repair(6 * MINUTE_MS);
+    assert.deepEqual([countOf("promote-failed"), countOf("promote-done")], [1, 1]);
+  });
+
+test("the history has a failed promotion that follows earlier ones after a healthy time", () => {
+  const site = failingPromotion(OCF.genericError);
+  site.repair(10 * MINUTE_MS);
+  site.failing = /^promote/;
+  site.node(1).services.delete("app");
+  site.run(2 * MINUTE_MS);
+  assert.equal(site.events.filter(({ code }) => code === "promote-failed").length, 2);
+});
+
 test("a crash stops being a problem after ten minutes, and its fail count stays", () => {
   const site = new Site({ count: 1, failing: /^$/ });
   site.node(1).services.delete("app");

@@ -12,6 +12,7 @@ import {
   formatRetry,
   isOld,
   isRetrying,
+  isRetryingPromotion,
   MAX_RETRY_DELAY_MS,
   parseRetry,
   type RetryRecord,
@@ -35,7 +36,16 @@ import { type DueBan, RetryTrials } from "./retry-trials.ts";
 const LATE_DISK_MS = 15 * 60_000;
 
 /** The events of an attempt that fails. */
-const FAILED_ATTEMPT: ReadonlySet<string> = new Set(["start", "start-failed", "stop", "stop-done"]);
+const FAILED_ATTEMPT: ReadonlySet<string> = new Set([
+  "start",
+  "start-failed",
+  "promote",
+  "promote-failed",
+  "demote",
+  "demote-done",
+  "stop",
+  "stop-done",
+]);
 
 interface Progress {
   /** The number of the last plan. */
@@ -118,9 +128,18 @@ export class Retries {
   }
 }
 
-/** Whether an operation's event is left out of the history, which retries would otherwise flood. */
-export function isOfFailedRetry(event: Pick<ClusterEvent, "code" | "node" | "resource">, cib: Element): boolean {
-  return FAILED_ATTEMPT.has(event.code) && isRetrying(cib, event.node, event.resource);
+/** Whether an operation's event is left out of the history, which retries would flood. `cib` lacks its result. */
+export function isOfFailedRetry(
+  { code, node, resource }: Pick<ClusterEvent, "code" | "node" | "resource">,
+  cib: Element,
+  epochMs: number,
+): boolean {
+  if (node === undefined || resource === undefined) return false;
+  if (FAILED_ATTEMPT.has(code) && isRetrying(cib, node, resource)) return true;
+
+  // An attempt to promote includes a start that succeeds.
+  const isStep = FAILED_ATTEMPT.has(code) || code === "start-done";
+  return isStep && isRetryingPromotion(cib, node, resource, epochMs, code === "promote-failed");
 }
 
 function placesOf(context: ControllerContext, isIdle: boolean): Place[] {

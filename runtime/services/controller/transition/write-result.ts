@@ -30,7 +30,6 @@ export function writeResult(
       pending === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
     nowEpochSeconds: Math.floor(context.epochMs / 1000),
   });
-  writer.writeForView([...history, ...failure], onCommit);
 
   const text = formatResult(result, node.name, failed);
   const { action, resource } = result.operation;
@@ -47,6 +46,8 @@ export function writeResult(
     context.report({ kind: "operation", code: "state-unknown", text, severity: "warning", ...about });
   else if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 
+  // The event comes first, because the earlier failures decide whether it is a repetition.
+  writer.writeForView([...history, ...failure], onCommit);
   context.onResult(result);
   return failed;
 }
