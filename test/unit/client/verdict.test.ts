@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { planChange, reelectionWarnings } from "../../../runtime/client/change/plan.ts";
 import { failuresIn } from "../../../runtime/client/wait/failures.ts";
 import type { Goal } from "../../../runtime/client/wait/goal.ts";
+import { scopeOf } from "../../../runtime/client/wait/scope.ts";
 import { shortfallsOf } from "../../../runtime/client/wait/shortfalls.ts";
-import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
+import { Snapshot, snapshotOf } from "../../../runtime/client/wait/snapshot.ts";
 import { Verdict } from "../../../runtime/client/wait/verdict.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
@@ -94,6 +95,24 @@ test("a failed reload fails a change only until a later reload has succeeded", (
   const subject = { id: "web", isRequested: false, isEnabled: false, failures: failuresIn(failed) };
   const problems = (now: Snapshot) => shortfallsOf(subject, { before: healthy, after: healthy, now });
   assert.deepEqual([problems(failed).length, problems(healthy).length], [1, 0]);
+});
+
+test("a wait leaves out an unrelated resource whose retry has cleared its failures", () => {
+  const cluster = new FaultyCluster(service("web", stopped("web")) + service("broken", stopped("broken")));
+  const snapshot = (cib: Element) => snapshotOf(cib, EPOCH_MS + cluster.nowMs);
+  change(cluster, (cib) => standbyEdits(cib, "n2"));
+  cluster.faults.add("start broken");
+  change(cluster, (cib) => startEdits(cib, "broken"));
+  cluster.run(SETTLE_MS);
+  // The first retry begins after 8 seconds, and is still starting when the change is made.
+  cluster.agentMs.set("start broken", 15_000);
+  cluster.run(8_000);
+
+  const { before, after } = change(cluster, (cib) => startEdits(cib, "web"));
+  const { failures, failedOperations } = snapshot(before).status;
+  assert.deepEqual([failures.map(({ retry }) => retry?.state), failedOperations], [["running"], []]);
+  const { watched, judged } = scopeOf(SETTLED, snapshot(before), snapshot(after));
+  assert.deepEqual([watched, judged], [["web"], ["web"]]);
 });
 
 test("a stop succeeds although a start that was pending fails", () => {
