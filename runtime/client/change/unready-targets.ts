@@ -91,7 +91,9 @@ function withFailedStarts({ cib, moment }: Snapshot, nodes: readonly string[]): 
 function strandedServices(after: Snapshot, failed: Snapshot): Problem[] {
   const isPlaced = (snapshot: Snapshot, id: string) =>
     snapshot.planned(id).placements.some(({ node, role }) => node !== undefined && role !== "Stopped");
-  const ids = after.services.filter((id) => after.running(id).length > 0 && isPlaced(after, id) && !isPlaced(failed, id));
+  const ids = after.services.filter(
+    (id) => after.running(id).length > 0 && isPlaced(after, id) && !isPlaced(failed, id),
+  );
   if (ids.length === 0) return [];
 
   const text = `No node that is left can start ${listed(ids)}, so ${ids.length === 1 ? "it" : "they"} will be down.`;

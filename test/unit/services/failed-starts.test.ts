@@ -347,7 +347,7 @@ function failingPromotion(code: number): Site {
 
 for (const [name, code, logged] of [
   ["without a ban", OCF.genericError, []],
-  ["with a ban", OCF.invalidParameter, []],
+  ["with a ban", OCF.invalidParameter, ["start-done"]],
 ] as const)
   test(`the history has the first failure and the success of a retried promotion: ${name}`, () => {
     const site = failingPromotion(code);
@@ -356,7 +356,8 @@ for (const [name, code, logged] of [
     const known = site.events.length;
     site.run(20 * MINUTE_MS);
     assert.ok(site.failedCalls.length > 5);
-    assert.deepEqual([...new Set(site.events.slice(known).map((event) => event.code))], logged);
+    const operations = site.events.slice(known).filter(({ kind }) => kind === "operation");
+    assert.deepEqual([...new Set(operations.map((event) => event.code))], logged);
 
     site.repair(6 * MINUTE_MS);
     assert.deepEqual([countOf("promote-failed"), countOf("promote-done")], [1, 1]);
@@ -365,9 +366,11 @@ for (const [name, code, logged] of [
 test("the history has a failed promotion that follows earlier ones after a healthy time", () => {
   const site = failingPromotion(OCF.genericError);
   site.repair(10 * MINUTE_MS);
+  site.input(1, { type: "attribute", name: "standby", value: "true" });
+  site.run(5_000);
   site.failing = /^promote/;
-  site.node(1).services.delete("app");
-  site.run(2 * MINUTE_MS);
+  site.input(1, { type: "attribute", name: "standby", value: null });
+  site.run(MINUTE_MS);
   assert.equal(site.events.filter(({ code }) => code === "promote-failed").length, 2);
 });
 

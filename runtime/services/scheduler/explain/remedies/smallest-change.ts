@@ -17,7 +17,15 @@ import { type Effect, effectsOf, fencedBy, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
-import { failedPreflight, lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle, stoppedCluster } from "./obstacles.ts";
+import {
+  failedPreflight,
+  lostCarrier,
+  lostFencing,
+  missingFenceDevice,
+  missingQuorum,
+  pingObstacle,
+  stoppedCluster,
+} from "./obstacles.ts";
 import type { ChangePart } from "./proposal.ts";
 
 export const MAX_TRIALS = 600;
