@@ -374,6 +374,11 @@ export interface Placement {
   readonly virtualIps: readonly string[];
   /** Only for a systemd unit: the sum of its timeouts for stop and start. */
   readonly restartTimeoutMs?: number;
+  /**
+   * Only for an agent with the trait `singlePrimary`: set if the resource is not promotable. No instance will become
+   * the primary, so an instance that would have to wait for one should fail.
+   */
+  readonly isNeverPromoted?: true;
 }
 
 /** The part of `ctx` that needs no permission. */

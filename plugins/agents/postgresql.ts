@@ -33,7 +33,7 @@ import { monitorPrimary, shutDown } from "./postgresql/primary.ts";
 import { promote, resume } from "./postgresql/promotion.ts";
 import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
 import { reread } from "./postgresql/reload.ts";
-import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
+import { forgetResumption, reportResting, rest } from "./postgresql/resting.ts";
 import { exitError, hasWrittenControl } from "./postgresql/server.ts";
 import { HUNG, Unavailable } from "./postgresql/session.ts";
 import { stopWithoutCheckpoint } from "./postgresql/shutdown.ts";
@@ -159,7 +159,7 @@ async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<Res
   if (job === "rewinding" || job === "copying")
     return isRecurring ? await advanceTransfer(ctx, job) : await reportTransfer(ctx, job);
   if (isRecurring) return await bringUp(ctx);
-  return job === "resting" ? RESTING : await reportWaiting(ctx);
+  return job === "resting" ? reportResting(ctx) : await reportWaiting(ctx);
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Exclusive } from "../../sdk/mod.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
 import { isPromotable, poolOf } from "./cib/pools.ts";
 import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResources } from "./cib/resources.ts";
+import { traitsOf } from "./plugins/traits.ts";
 import { parseBoolean } from "./values/text.ts";
 
 /** The meta attributes that a clone of an agent needs. */
@@ -82,6 +83,12 @@ export const promotablesIn = cachedPerConfiguration((configuration): ReadonlyMap
   const primitives = tops.filter(isPromotable).flatMap(primitivesOf);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
+
+/** Whether the agent of a primitive expects a primary (the trait `singlePrimary`), but the primitive is not promotable. */
+export function isNeverPromoted(primitive: ConfiguredResource, configuration: Configuration): boolean {
+  const { singlePrimary = false } = traitsOf(agentOf(primitive), configuration);
+  return singlePrimary && !promotablesIn(configuration).has(primitive.id);
+}
 
 /** How many promoted instances the configuration asks for, in the clone or bundle around a resource. */
 export function promotedMaxOf(resource: ConfiguredResource): number {

@@ -26,7 +26,7 @@ export function asPostgres(...args: readonly string[]): void {
 }
 
 /** Creates a node's directories and files in Debian's layout, with the configuration apart from the data. */
-function prepare(directory: string, { name }: ClusterNode): Readonly<Record<string, string>> {
+export function prepare(directory: string, { name }: ClusterNode): Readonly<Record<string, string>> {
   const own = join(directory, name);
   mkdirSync(own);
   chmodSync(own, 0o777);

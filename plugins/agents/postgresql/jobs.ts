@@ -4,6 +4,7 @@
 import type { ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
 import { publish, withdraw } from "../shared/replication/peers.ts";
+import { requirePromotable } from "../shared/replication/promotable.ts";
 import { hasData } from "./files.ts";
 import { staleLockEnvironment } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -66,6 +67,7 @@ export async function idle(ctx: Ctx, job: "waiting" | "resting"): Promise<void> 
 
 /** Keeps the server down, and reports `problem` as the reason. */
 export async function wait(ctx: Ctx, problem: string): Promise<ResourceReport> {
+  requirePromotable(ctx, problem);
   await idle(ctx, "waiting");
   await publish(ctx, { role: "empty" });
   if (problem !== (await ctx.state.get(KEYS.problem))) await ctx.state.set(KEYS.problem, problem);
@@ -74,6 +76,8 @@ export async function wait(ctx: Ctx, problem: string): Promise<ResourceReport> {
 }
 
 export async function reportWaiting(ctx: Ctx): Promise<ResourceReport> {
+  const problem = (await ctx.state.get(KEYS.problem)) ?? "It has no data.";
+  requirePromotable(ctx, problem);
   await ctx.schedule.recheck(RECHECK_MS);
-  return { state: "running", detail: "waiting", degraded: (await ctx.state.get(KEYS.problem)) ?? "It has no data." };
+  return { state: "running", detail: "waiting", degraded: problem };
 }

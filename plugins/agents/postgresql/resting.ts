@@ -4,6 +4,7 @@
 
 import type { ResourceReport } from "systole/sdk";
 import { readPeers } from "../shared/replication/peers.ts";
+import { requirePromotable } from "../shared/replication/promotable.ts";
 import { hasRegressed, provenanceOf } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import { rivalOf } from "../shared/replication/rules.ts";
@@ -23,7 +24,14 @@ const SINCE = "resting-since";
 /** A promotion normally follows within this time. */
 const PATIENCE_MS = 30_000;
 
-export const RESTING = { state: "running", detail: "shut down cleanly, awaits promotion" } as const;
+const WHY_DOWN =
+  "Its server stays down until a node is promoted, because a start as a standby empties unlogged tables.";
+
+/** Throws if no promotion can follow. */
+export function reportResting(ctx: Ctx): ResourceReport {
+  requirePromotable(ctx, WHY_DOWN);
+  return { state: "running", detail: "shut down cleanly, awaits promotion" };
+}
 
 function nameOf({ database, checkpoint }: Control): string {
   return `${database} ${checkpoint.history} ${checkpoint.offset}`;
@@ -85,9 +93,8 @@ export async function rest(ctx: Ctx, control: Control, isImminent: boolean): Pro
   // The cluster may be waiting for a standby that can get the last WAL only from here.
   if (isOverdue && (await otherPositions(ctx, own)).some(({ offset }) => offset < own.offset)) return undefined;
 
+  const report = reportResting(ctx);
   await idle(ctx, "resting");
-  const overdue =
-    "Its server stays down until a node is promoted, because a start as a standby empties unlogged tables.";
-  const { degraded = isOverdue ? overdue : undefined } = await stand(ctx, own, { isImminent, condition: "sound" });
-  return degraded === undefined ? RESTING : { ...RESTING, degraded };
+  const { degraded = isOverdue ? WHY_DOWN : undefined } = await stand(ctx, own, { isImminent, condition: "sound" });
+  return degraded === undefined ? report : { ...report, degraded };
 }

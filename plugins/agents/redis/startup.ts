@@ -4,6 +4,7 @@
 import { AgentError, pollUntil, type ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
 import { publish } from "../shared/replication/peers.ts";
+import { requirePromotable } from "../shared/replication/promotable.ts";
 import { isNotListening } from "./client.ts";
 import { examineFiles } from "./examination.ts";
 import { checkForDamage, lastWarnings, Obstacle, setDamagedDataAside } from "./files.ts";
@@ -65,8 +66,11 @@ export async function bringUp(ctx: Ctx): Promise<void> {
 }
 
 export async function reportWaiting(ctx: Ctx): Promise<ResourceReport> {
+  const problem = (await ctx.state.get(PROBLEM)) ?? "It has no usable data.";
+  requirePromotable(ctx, problem);
+
   await ctx.promotionScore(SCORES.never);
   await publish(ctx, { role: "empty" });
   await ctx.schedule.recheck(RETRY_MS);
-  return { state: "running", detail: "waiting", degraded: (await ctx.state.get(PROBLEM)) ?? "It has no usable data." };
+  return { state: "running", detail: "waiting", degraded: problem };
 }

@@ -4,6 +4,7 @@
 import type { Placement } from "../../../sdk/mod.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given, groupBy, memoize } from "../../kernel/objects.ts";
+import { isNeverPromoted } from "../clone-requirements.ts";
 import { partnersOf } from "../dependencies.ts";
 import { defaultTimeouts } from "../edits/advised-timeouts.ts";
 import { DEFAULT_TIMEOUT_MS } from "../operations.ts";
@@ -98,6 +99,7 @@ function readerFor(node: NodeName, cib: Element, moment: Moment): (resource: Con
       (virtualIp) => bindingOn(node, virtualIp, configuration).addresses,
     ),
     ...given({ restartTimeoutMs: restartTimeoutMs(resource, configuration) }),
+    ...(isNeverPromoted(resource, configuration) && { isNeverPromoted: true as const }),
   }));
 }
 

@@ -13,14 +13,16 @@ const UNMANAGED = `${PLACEMENT_PREFIX}unmanaged`;
 const WAS_UNMANAGED = `${PLACEMENT_PREFIX}was_unmanaged`;
 const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
 const RESTART_TIMEOUT = `${PLACEMENT_PREFIX}restart_timeout`;
+const NEVER_PROMOTED = `${PLACEMENT_PREFIX}never_promoted`;
 
 export function placementMeta(placement: Placement): Record<string, string> {
-  const { isExcluded, isUnmanaged, wasUnmanaged, virtualIps, restartTimeoutMs } = placement;
+  const { isExcluded, isUnmanaged, wasUnmanaged, virtualIps, restartTimeoutMs, isNeverPromoted } = placement;
   const meta: Record<string, string> = { [EXCLUDED]: `${isExcluded}` };
   if (isUnmanaged) meta[UNMANAGED] = "true";
   if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
   if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
   if (restartTimeoutMs !== undefined) meta[RESTART_TIMEOUT] = `${restartTimeoutMs}`;
+  if (isNeverPromoted) meta[NEVER_PROMOTED] = "true";
   return meta;
 }
 
@@ -41,5 +43,6 @@ export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
     ...(WAS_UNMANAGED in meta && { wasUnmanaged: true }),
     virtualIps: meta[VIRTUAL_IPS]?.split(" ") ?? [],
     ...(RESTART_TIMEOUT in meta && { restartTimeoutMs: Number(meta[RESTART_TIMEOUT]) }),
+    ...(NEVER_PROMOTED in meta && { isNeverPromoted: true }),
   };
 }

@@ -341,3 +341,27 @@ test("a start whose query fails because the server is exiting is judged by that 
       : await ctx.daemon.adopt();
   await assert.rejects(spec.start({ ...ctx, daemon: { ...ctx.daemon, adopt } }), { message: "postgres gave up." });
 });
+
+for (const job of ["resting", "waiting"]) {
+  test(`an instance that is never promoted fails instead of ${job}, also if an earlier release has begun that`, async () => {
+    const { world, context } = instance({ primary: "node1", isClosed: true });
+    world.server.control["Database cluster state"] = "shut down";
+    if (job === "waiting") world.files.clear();
+    const never = { isNeverPromoted: true } as const;
+    const failure = { code: "generic", message: /systole resource promotable resource1/ };
+    await assert.rejects(async () => spec.start(context(never)), failure);
+    assert.equal(world.daemon(), undefined);
+
+    await spec.start(context());
+    assert.equal(world.daemon()?.program, "sleep");
+    for (const intervalMs of [0, 10_000])
+      await assert.rejects(async () => spec.monitor(context(never, intervalMs)), failure);
+  });
+}
+
+test("a standby that is never promoted still runs", async () => {
+  const { world, context } = instance();
+  world.server.control["Database cluster state"] = "shut down in recovery";
+  await spec.start(context({ isNeverPromoted: true }));
+  assert.equal(world.daemon()?.program, "/bin/postgres");
+});

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
 import { placementOn } from "../../../runtime/model/cib/placement.ts";
+import { placementMeta, placementOf } from "../../../runtime/services/executor/placement-meta.ts";
 import { pairs, type Values } from "../options/configuration.ts";
 
 function primitive(id: string, type: string, parameters: Values = {}, meta: Values = {}): string {
@@ -77,4 +78,21 @@ test("a virtual IP belongs to the only server that is tied to it", () => {
   ];
   for (const [expected, ...site] of cases)
     assert.deepEqual(placementOfDb(...site).virtualIps, expected ? ["192.0.2.10"] : [], site.join());
+});
+
+test("the agent of a database is told if it is never promoted", () => {
+  const database = primitive("db", "postgresql");
+  const clone = (meta: Values) => `<clone id="c">${pairs("meta_attributes", "m", meta)}${database}</clone>`;
+  const cases: Case[] = [
+    [true, database],
+    [true, group(IP, database)],
+    [true, clone({})],
+    [false, clone({ promotable: "true" })],
+    [false, clone({ promotable: "true", "promoted-max": "0" })],
+    [false, DB],
+  ];
+  for (const [expected, ...site] of cases) {
+    const { isNeverPromoted = false } = placementOf({ meta: placementMeta(placementOfDb(...site)) });
+    assert.equal(isNeverPromoted, expected, site.join());
+  }
 });
