@@ -94,6 +94,36 @@ test("a start loads the newest data", { skip }, async (t) => {
     assert.deepEqual(await outcome(), ["new", "appendonlydir"]);
   });
 
+  // The pause outlasts the time that an idle server gets for an answer.
+  const PAUSE = "CLIENT PAUSE 4000 ALL";
+
+  await t.test("the append-only file of a server that was slow at its stop, and nothing is kept", async () => {
+    const { cli, outcome, resource, ageAppendOnlyFile } = await serve("slow", "appendonly yes\nsave 3600 1");
+    await resource.state();
+    cli("SET key old");
+    ageAppendOnlyFile();
+    cli(PAUSE);
+    assert.deepEqual(await outcome(), ["old"]);
+  });
+
+  await t.test("the memory of a slow server whose append-only file was turned off", async () => {
+    const { cli, outcome, resource, ageAppendOnlyFile } = await serve("slow-off", "appendonly yes");
+    await resource.state();
+    cli("SET key old\nCONFIG SET appendonly no\nSET key new");
+    ageAppendOnlyFile();
+    cli(PAUSE);
+    assert.deepEqual(await outcome(), ["new", "appendonlydir"]);
+  });
+
+  await t.test("the append-only file of a server that refuses the agent, and its snapshot is kept", async () => {
+    const { cli, outcome, resource, ageAppendOnlyFile } = await serve("refusing", "appendonly yes\nsave 3600 1");
+    await resource.state();
+    await eventually(() => Number.parseInt(cli("TIME"), 10) > Number(cli("LASTSAVE")), "a later second has begun");
+    cli("SET key old\nCONFIG SET requirepass other");
+    ageAppendOnlyFile();
+    assert.deepEqual(await outcome(), ["old", "dump.rdb"]);
+  });
+
   await t.test("the later snapshot of an unknown server", async () => {
     const { cli, named, outcome, ageAppendOnlyFile } = await serve("unknown", "appendonly yes");
     cli("SET key old\nCONFIG SET appendonly no\nSET key new\nSAVE");

@@ -10,7 +10,7 @@ import { type Configuration, dataFiles, readConfiguration } from "./configuratio
 import { exists, keptName, modifiedSeconds, Obstacle } from "./files.ts";
 import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
-import { hasBeenMember, type Reading, read, withServerBriefly } from "./server.ts";
+import { hasBeenMember, type Reading, read, timeLimit, withServer } from "./server.ts";
 import { primaryToCopy } from "./upstream.ts";
 
 /** State key: how the last server persisted. */
@@ -20,6 +20,9 @@ const CONFIGURED = "configured-append-only";
 /** The field `ctime` in a snapshot's header, in hexadecimal: seconds, with the lowest byte first. */
 const CREATION_TIME = /fa056374696d65c2(..)(..)(..)(..)/;
 const HEADER_BYTES = 128;
+/** A stop waits for the server's answer as long as a monitor does by default, and leaves most of its time for the save. */
+const FINAL_ANSWER_MS = 20_000;
+const FINAL_ANSWER_SHARE = 0.2;
 
 const Persistence = Type.Object({
   /** Both are empty if CONFIG is renamed. */
@@ -37,45 +40,61 @@ async function lastPersistence({ state }: Ctx): Promise<Persistence | undefined>
   return matchesSchema(Persistence, stored) ? stored : undefined;
 }
 
-export async function recordPersistence(
-  ctx: Ctx,
-  redis: Connection,
-  reading: Reading,
-): Promise<Persistence | undefined> {
-  // Redis suspends its append-only file while it loads or receives a copy.
+/** Undefined while Redis loads or receives a copy, because it suspends its append-only file then. */
+async function persistenceOf(ctx: Ctx, redis: Connection, reading: Reading): Promise<Persistence | undefined> {
   if (reading.loadedPercent !== undefined || reading.copiedBytes !== undefined) return undefined;
 
   const last = await lastPersistence(ctx);
-  const now: Persistence = {
+  return {
     dir: await liveSetting(redis, "dir"),
     dbfilename: await liveSetting(redis, "dbfilename"),
     // After it is turned on, the file is stale until its first rewrite ends.
     isAppendOnly: reading.appendOnlyFile !== undefined && (last?.isAppendOnly !== false || !reading.isRewritePending),
     savedSeconds: reading.unsaved.sinceSeconds,
   };
+}
 
+async function store(ctx: Ctx, now: Persistence): Promise<void> {
   // If only the time of the snapshot has changed, the value need not be flushed to disk.
+  const last = await lastPersistence(ctx);
   const lazy = JSON.stringify({ ...last, savedSeconds: now.savedSeconds }) === JSON.stringify(now);
   await ctx.state.set(PERSISTENCE, JSON.stringify(now), { lazy });
+}
+
+export async function recordPersistence(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
+  const now = await persistenceOf(ctx, redis, reading);
+  if (now !== undefined) await store(ctx, now);
+}
+
+/** Asks a server that is about to stop how it persists, and makes sure that it will not exit with its data in no file. */
+async function prepareExit(ctx: Ctx, redis: Connection): Promise<Persistence | undefined> {
+  const now = await persistenceOf(ctx, redis, await read(redis));
+  if (now?.isAppendOnly !== false) return now;
+
+  // The append-only file is configured, but off or stale. Without a save point, the server would exit with its data in
+  // neither file.
+  const isConfigured = (await ctx.state.get(CONFIGURED)) === "true";
+  // The writes that it has taken outside the cluster are on no other node.
+  const hasOwnWrites = (await provenanceOf(ctx)) === "written";
+  if (isConfigured || hasOwnWrites) await redis.attempt("CONFIG", "SET", "save", "86400 1");
   return now;
 }
 
-/** Records how the server persists up to its exit. Only `stop` can make this fail. */
+/**
+ * Records how the server persists up to its exit. Only `stop` can make this fail. Without the server's answer nothing
+ * is recorded: its append-only file may have been turned off since the last monitor, so the next start has to keep the
+ * last snapshot.
+ */
 export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown>): Promise<void> {
-  const last = await withServerBriefly(ctx, async (redis) => {
-    const now = await recordPersistence(ctx, redis, await read(redis));
-    // The append-only file is configured, but off or stale. Without a save point, the server would exit with its data
-    // in neither file.
-    const isConfigured = (await ctx.state.get(CONFIGURED)) === "true";
-    // The writes that it has taken outside the cluster are on no other node.
-    const hasOwnWrites = (await provenanceOf(ctx)) === "written";
-    if (now?.isAppendOnly === false && (isConfigured || hasOwnWrites))
-      await redis.attempt("CONFIG", "SET", "save", "86400 1");
-    return now;
-  }).catch(() => undefined);
+  const timeLeftMs = timeLimit(ctx, FINAL_ANSWER_MS, FINAL_ANSWER_SHARE);
+  const last = await withServer(ctx, (redis) => prepareExit(ctx, redis), timeLeftMs).catch((error: unknown) => {
+    ctx.log.warn(`Redis is stopped although it has not told how it persists: ${String(error)}`);
+  });
+  if (last === undefined) return void (await stop());
 
+  // A full disk must not fail the stop.
+  await store(ctx, last).catch(() => undefined);
   await stop();
-  if (last === undefined) return;
   await ctx.state
     .set(PERSISTENCE, JSON.stringify({ ...last, savedSeconds: Date.now() / 1_000 }))
     .catch(() => undefined);

@@ -96,10 +96,15 @@ export async function withServer<Result>(
   return await withConnection(ctx, { peer, aclUser, password, timeLeftMs }, work);
 }
 
+/** A `timeLeftMs` that ends after `limitMs`, or after this share of the call's remaining time if that is earlier. */
+export function timeLimit(ctx: Ctx, limitMs: number, share: number): () => number {
+  const allMs = Math.min(ctx.remainingMs(), DAY_MS);
+  return () => ctx.remainingMs() - allMs + Math.min(limitMs, allMs * share);
+}
+
 /** Like `withServer`, with a short timeout, for a caller that can do without an answer. */
 export function withServerBriefly<Result>(ctx: Ctx, work: (redis: Connection) => Promise<Result>): Promise<Result> {
-  const allMs = Math.min(ctx.remainingMs(), DAY_MS);
-  return withServer(ctx, work, () => ctx.remainingMs() - allMs + Math.min(BRIEF_MS, allMs / 2));
+  return withServer(ctx, work, timeLimit(ctx, BRIEF_MS, 0.5));
 }
 
 async function readMarker(redis: Connection): Promise<Position | undefined> {
