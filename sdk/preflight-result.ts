@@ -7,9 +7,10 @@
  * - `address`: a local IP address
  * - `interface`: a network interface
  * - `service`: a server on this node, where nothing listens now
+ * - `name`: the address of a host name, which does not resolve
  * - `local`: something that no resource supplies, such as a package, a user or a free port
  */
-export type PreflightCause = "file" | "address" | "interface" | "service" | "local";
+export type PreflightCause = "file" | "address" | "interface" | "service" | "name" | "local";
 
 /** A start on this node would fail. */
 export interface NotReady {
@@ -35,7 +36,7 @@ export type PreflightResult =
   | NotReady
   | ({ readonly unknown: string; readonly needsStart?: boolean } & Omit<NotReady, "notReady">);
 
-const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "service", "local"];
+const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "service", "name", "local"];
 const MAX_ADDRESSES = 64;
 
 export function isSentence(text: unknown): text is string {

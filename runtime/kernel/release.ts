@@ -52,4 +52,6 @@ export const FEATURES = {
   failingSinks: 9,
   /** A coordinator retries failed starts, and keeps their records current. */
   retries: 9,
+  /** The cause `name` in the result of a preflight check on a remote node. */
+  nameCauses: 9,
 } as const;

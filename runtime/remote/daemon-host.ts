@@ -1,6 +1,7 @@
 // Drives the state machine of a remote node's daemon. It feeds the machine its inputs, and performs its effects on the
 // links to members, the plugin host, the watchdog and the disk.
 
+import { findingFor } from "../protocol/remote/methods.ts";
 import { hash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { sanitizeMessage } from "../kernel/cib/content.ts";
@@ -92,7 +93,8 @@ export class DaemonHost {
       addresses: awaitAddresses,
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
-      "detailed-preflight": (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
+      "detailed-preflight": async (call) =>
+        findingFor(call, await plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id))),
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       "detailed-survey": async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));

@@ -79,6 +79,9 @@ export const TAKES_UNKNOWN = "systole_takes_unknown";
 /** Without this mark, a daemon omits the `doubt` of an outcome, which an owner below `FEATURES.doubts` would drop. */
 export const TAKES_DOUBT = "systole_takes_doubt";
 
+/** Without this mark, a daemon omits the cause `name` of a preflight, which an owner below `FEATURES.nameCauses` rejects. */
+export const TAKES_NAME_CAUSE = "systole_takes_name_cause";
+
 /** A probe found the service running with other parameters or another agent than configured. */
 export type Outdated = NonNullable<AgentOutcome["outdated"]>;
 

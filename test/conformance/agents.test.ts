@@ -209,6 +209,14 @@ for (const agent of [nginx, haproxy]) {
     assert.equal(world.daemon(), undefined);
   });
 
+  test(`${name} gives a name that does not resolve as the cause`, async () => {
+    const stderr = name === "nginx" ? 'host not found in upstream "shop"' : "could not resolve address 'shop'";
+    const refuse = () => ({ code: 1, stderr });
+    const world = createFakeWorld({ commands: { [name]: refuse, setpriv: refuse } });
+    const context = world.context({ program: name, configuration: "/etc/x.conf", finishWithin: 5_000 });
+    assert.equal(Object(await agent.spec.restartCheck?.(context)).cause, "name");
+  });
+
   test(`${name} has reloaded when no old worker takes requests any more`, async () => {
     // The pids that listen at each poll. 5 and 6 are the old workers, 7 is the new one, and 50 is another program.
     const polls = ["5,6,50", "5,6,50", "5,7,50", "7,50"];

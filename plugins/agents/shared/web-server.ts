@@ -131,7 +131,7 @@ export function refusedConfiguration(error: unknown): NotReady {
     /No such file|unable to (?:load|stat|open)|cannot (?:load|open)|error opening|failed to open/i.test(notReady);
   if (isAboutFile) return path === undefined ? { notReady, cause: "file" } : { notReady, cause: "file", path };
 
-  return { notReady, cause: "local" };
+  return { notReady, cause: /host not found|could not resolve/i.test(notReady) ? "name" : "local" };
 }
 
 interface Reload {

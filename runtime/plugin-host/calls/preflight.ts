@@ -116,7 +116,7 @@ async function unlessLookupHangs(
     if (wait === undefined) return await check;
   }
   const notReady = `Its check hangs in a name lookup: ${wait}. Repair DNS, or use addresses instead of names.`;
-  return await check.catch((): PreflightFinding => ({ result: { notReady, cause: "local" }, paths: [] }));
+  return await check.catch((): PreflightFinding => ({ result: { notReady, cause: "name" }, paths: [] }));
 }
 
 export class PreflightCalls {

@@ -84,7 +84,7 @@ export function briefFinding({ result, paths }: PreflightFinding) {
 
   const { notReady, cause, path } = result;
   return {
-    result: { notReady, ...given({ cause: cause === "service" ? undefined : cause, path }) },
+    result: { notReady, ...given({ cause: cause === "service" || cause === "name" ? undefined : cause, path }) },
     paths: [...paths],
   };
 }

@@ -7,6 +7,8 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { STRAY_QUESTIONS, strayFindingSchema } from "../../model/records/preflight/strays.ts";
 import { filesRequestSchema, surveySchema } from "../../model/records/preflight/survey.ts";
+import type { PreflightFinding } from "../../model/records/preflight/suppliers.ts";
+import { TAKES_NAME_CAUSE } from "../../services/calls.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
@@ -23,7 +25,7 @@ const MAX_TOOL_WORDS = 256;
 
 const preflightParams = { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) };
 const lack = {
-  cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "local"])),
+  cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "name", "local"])),
   path: Type.Optional(value),
   addresses: Type.Optional(Type.Array(value, { maxItems: 64 })),
 };
@@ -143,4 +145,11 @@ export function isLinkParams<Method extends LinkMethod>(method: Method, params: 
 
 export function isLinkResult<Method extends LinkMethod>(method: Method, result: unknown): result is LinkResult<Method> {
   return validatorOf(METHODS[method].result).Check(result);
+}
+
+/** The finding in the form that the caller accepts. An owner below `FEATURES.nameCauses` gets no cause `name`. */
+export function findingFor({ meta }: LinkParams<"detailed-preflight">, finding: PreflightFinding): PreflightFinding {
+  if (finding.result === "ready" || TAKES_NAME_CAUSE in meta) return finding;
+  const { cause, ...result } = finding.result;
+  return cause === "name" ? { ...finding, result } : finding;
 }

@@ -11,6 +11,7 @@ import type { CheckedNode } from "../../../node/remote/links.ts";
 import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
 import { errorText } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
+import { TAKES_NAME_CAUSE } from "../../../services/calls.ts";
 import { type PreflightDeps, Preflights } from "./preflights.ts";
 
 /** Matters only if the daemon has gone silent. Otherwise the daemon ends each check at the agent's own timeout. */
@@ -38,7 +39,7 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
 
     return await link
-      .request("detailed-preflight", call, CHECK_TIMEOUT_MS)
+      .request("detailed-preflight", { ...call, meta: { ...call.meta, [TAKES_NAME_CAUSE]: "true" } }, CHECK_TIMEOUT_MS)
       .catch((error: unknown) => unknown(errorText(error)));
   };
 

@@ -29,9 +29,14 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
   return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 
+function isService({ traits: { supplies = "service", passive } }: Definition): boolean {
+  return supplies === "service" && !passive;
+}
+
 /**
  * Whether starting `supplier` might remove a cause of "not ready". `paths` is where the missing file was sought.
  * - No dependency removes the cause `local`. Any dependency may remove the cause `service`, or an unnamed cause.
+ * - A name needs a service, which may be a DNS server. A virtual IP or a mount resolves no name.
  * - Otherwise the supplier's trait `supplies` decides, if it has one. A missing address needs a supplier of addresses.
  *   A missing file needs a supplier that creates files at its path: a mount below its mount point, a device in /dev, or
  *   a service in a runtime directory.
@@ -39,6 +44,7 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
 export function couldSupply(supplier: Definition, cause: NotReady["cause"], paths: readonly string[]): boolean {
   if (cause === "local") return false;
   if (cause === undefined || cause === "service") return true;
+  if (cause === "name") return isService(supplier);
 
   const supply = supplier.traits.supplies;
   // Without the trait, an agent may supply anything but the operating system's software.
@@ -71,7 +77,7 @@ function knownSupplier({ result, paths }: PreflightFinding, absent: readonly Def
       return suppliers.includes(undefined) ? undefined : suppliers[0];
     }
     case "service":
-      return absent.find(({ traits: { supplies = "service", passive } }) => supplies === "service" && !passive);
+      return absent.find(isService);
     default:
       return undefined;
   }

@@ -228,7 +228,7 @@ cat </dev/udp/127.0.0.1/$OCF_RESKEY_port; :`;
   write("resource.d/vendor/Asking", script, 0o755);
 
   const { result } = await find("vendor:Asking", { port: "53" }, HANGING);
-  assert.equal(summary(result), "local", result.unknown);
+  assert.equal(summary(result), "name", result.unknown);
   assert.match(result.notReady, /\bcat\b.*127\.0\.0\.1/);
   assert.equal(await check("vendor:Asking", { port: "54" }, { timeoutMs: 2_000 }), "unknown");
 });
@@ -241,7 +241,7 @@ test("a check is not ready if it hangs in a lookup of the plugin", async (t) => 
   // Invalid parameters end this first check, which starts the plugin.
   await check("asking");
   const { result } = await find("asking", { port: `${server.address().port}` }, HANGING);
-  assert.equal(summary(result), "local", result.unknown);
+  assert.equal(summary(result), "name", result.unknown);
   assert.match(result.notReady, /lookup.*shop\.example/);
 });
 

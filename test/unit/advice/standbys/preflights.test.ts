@@ -11,7 +11,9 @@ import { isBookkeeping, withoutPassiveAttributes } from "../../../../runtime/mod
 import { SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
 import { preflightOf } from "../../../../runtime/model/records/preflight.ts";
 import { sharedRecordEdit } from "../../../../runtime/model/records/shared-record.ts";
+import { findingFor } from "../../../../runtime/protocol/remote/methods.ts";
 import { transientPairs } from "../../../../runtime/services/attributes/edits.ts";
+import { TAKES_NAME_CAUSE } from "../../../../runtime/services/calls.ts";
 
 const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };
 
@@ -273,6 +275,10 @@ test("a problem is unknown only if an absent dependency could be its cause", asy
     [address, lacks("interface"), "not-ready"],
     [primitive("first", "anything"), lacks("interface"), "unknown"],
     [primitive("first", "anything"), lacks("file", "/usr/sbin/app"), "not-ready"],
+    [primitive("first", "systemd-unit"), lacks("name"), "unknown"],
+    [primitive("first", "anything"), lacks("name"), "unknown"],
+    [address, lacks("name"), "not-ready"],
+    [mount, lacks("name"), "not-ready"],
     [primitive("first", "anything"), lacks("local"), "not-ready"],
   ];
   for (const [first, finding, wanted] of cases) {
@@ -495,4 +501,11 @@ test("a failed restart check leaves the resource ready, and stays until the next
   node.change({});
   await node.pass();
   assert.equal(node.writes.length, writes);
+});
+
+test("a remote node gives the cause `name` only to an owner that knows it", () => {
+  const call = { resource: { id: "app", class: "ocf", type: "nginx" }, parameters: {} };
+  const finding = { result: { notReady: "No such host.", cause: "name" }, paths: [] } as const;
+  assert.deepEqual(findingFor({ ...call, meta: { [TAKES_NAME_CAUSE]: "true" } }, finding), finding);
+  assert.deepEqual(findingFor({ ...call, meta: {} }, finding).result, { notReady: "No such host." });
 });
