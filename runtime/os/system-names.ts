@@ -59,6 +59,16 @@ export async function findUserName(uid: number): Promise<string> {
   return name === "" ? `uid ${uid}` : name;
 }
 
+/** The name of a uid or gid. Undefined if it has none. Rejects if the lookup fails, which says nothing about the id. */
+export async function requireNameOf(database: "passwd" | "group", id: number): Promise<string | undefined> {
+  const result = await getent(database, [`${id}`]);
+  if (result?.code === NOT_FOUND) return undefined;
+
+  const [name] = result?.code === 0 ? result.stdout.split(":") : [];
+  if (!name) throw new Error(`"getent ${database} ${id}" has failed or could not run.`);
+  return name;
+}
+
 /** Undefined for a gid without a name. */
 export async function findGroupNames(ids: readonly number[]): Promise<(string | undefined)[]> {
   const found = ids.length === 0 ? [] : await lookUp("group", ids.map(String));

@@ -5,7 +5,7 @@ import { nowMs } from "../../os/clock.ts";
 import type { FileFacts } from "../../os/files/calls.ts";
 import { visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
-import { findGroupIds, findGroupNames, findUser, findUserName } from "../../os/system-names.ts";
+import { findGroupIds, findUser, requireNameOf } from "../../os/system-names.ts";
 
 export const READ = 4;
 export const EXECUTE = 1;
@@ -36,8 +36,14 @@ function expiringCache<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs:
   };
 }
 
-const userName = expiringCache(findUserName, LOOKUP_AGE_MS);
-const groupName = expiringCache(async (gid: number) => (await findGroupNames([gid]))[0] ?? `gid ${gid}`, LOOKUP_AGE_MS);
+const userName = expiringCache(
+  async (uid: number) => (await requireNameOf("passwd", uid)) ?? `uid ${uid}`,
+  LOOKUP_AGE_MS,
+);
+const groupName = expiringCache(
+  async (gid: number) => (await requireNameOf("group", gid)) ?? `gid ${gid}`,
+  LOOKUP_AGE_MS,
+);
 
 export const userOf = expiringCache(findUser, LOOKUP_AGE_MS);
 
@@ -50,7 +56,10 @@ export const accountOf = expiringCache(async (name: string | undefined): Promise
   return user === undefined || gids === undefined ? ROOT : { uid: user.uid, gids };
 }, LOOKUP_AGE_MS);
 
-/** A file's mode, owner and group. It uses names, because the ids of a package's user differ between machines. */
+/**
+ * A file's mode, owner and group. It uses names, because the ids of a package's user differ between machines. Rejects if
+ * a name cannot be looked up, so that the file counts as not examined.
+ */
 export async function accessText({ mode, uid, gid }: FileFacts): Promise<string> {
   const owner = uid === 0 ? "root" : await userName(uid);
   const group = gid === 0 ? "root" : await groupName(gid);

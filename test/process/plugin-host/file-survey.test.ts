@@ -3,7 +3,16 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -13,11 +22,13 @@ import {
   type SurveyedFile,
   type SurveyedFiles,
 } from "../../../runtime/model/records/preflight/survey.ts";
+import { useForklessSpawn } from "../../../runtime/os/programs/spawn.ts";
 import { WHOLE_FILE_BYTES } from "../../../runtime/plugin-host/survey/digest.ts";
 import { MAX_LISTED_FILES, MAX_TREE_ENTRIES } from "../../../runtime/plugin-host/survey/examiner.ts";
 import { surveyFiles } from "../../../runtime/plugin-host/survey/files.ts";
 import { checkUnitFiles, unitFiles } from "../../../runtime/plugin-host/survey/units.ts";
 import type { CheckedPath } from "../../../runtime/plugin-host/types.ts";
+import { requires } from "../../lab/requires.ts";
 
 const REQUEST: FilesRequest = { key: "key", added: [], ignored: [], mountPoints: [], skipsData: true };
 
@@ -246,4 +257,22 @@ ExecStart={ path=ROOT/app ; argv[]=ROOT/app shop.py $OPTIONS --log=ROOT/shop.log
   assert.equal(await lacking(), at("env"));
   chmodSync(at("app"), 0o644);
   assert.equal(await lacking(), at("app"));
+});
+
+test("a file whose owner cannot be looked up is not examined", { skip: requires("root") }, async (t) => {
+  const { at, declared, survey } = site(t, { nameless: "x", user: "x", group: "x", "tree/file": "x" });
+  // Each lookup is cached, so each file has an id of its own. None of them has a name.
+  chownSync(at("nameless"), 54_321, 54_321);
+  chownSync(at("user"), 54_322, 0);
+  chownSync(at("group"), 0, 54_323);
+  chownSync(at("tree/file"), 54_324, 0);
+  assert.equal((await survey([declared("nameless")])).entries[0]?.access, "0755 uid 54321:gid 54321");
+
+  t.after(() => useForklessSpawn(undefined));
+  useForklessSpawn(() => {
+    throw Object.assign(new Error("refused"), { code: "EAGAIN" });
+  });
+  const { states, incomplete } = await survey(["user", "group", "tree"].map((name) => declared(name)));
+  assert.deepEqual(states, { user: "unknown", group: "unknown", tree: "unknown" });
+  assert.ok(incomplete);
 });
