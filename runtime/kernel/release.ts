@@ -54,4 +54,6 @@ export const FEATURES = {
   retries: 9,
   /** The cause `name` in the result of a preflight check on a remote node. */
   nameCauses: 9,
+  /** A node serves the journal of a unit with the output of its resource. */
+  journals: 9,
 } as const;

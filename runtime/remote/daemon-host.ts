@@ -1,7 +1,6 @@
 // Drives the state machine of a remote node's daemon. It feeds the machine its inputs, and performs its effects on the
 // links to members, the plugin host, the watchdog and the disk.
 
-import { findingFor } from "../protocol/remote/methods.ts";
 import { hash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { sanitizeMessage } from "../kernel/cib/content.ts";
@@ -18,7 +17,7 @@ import { watchNetwork } from "../os/watch/network.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
-import { ADDRESS_WAIT_MS, type LinkParams, type LinkResult } from "../protocol/remote/methods.ts";
+import { ADDRESS_WAIT_MS, findingFor, type LinkParams, type LinkResult } from "../protocol/remote/methods.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
 import { lockCib, type RemoteCluster } from "./cluster.ts";
@@ -100,9 +99,9 @@ export class DaemonHost {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
         return survey === undefined ? {} : { survey };
       },
-      output: async ({ query }) => {
+      output: async ({ query, units }) => {
         const { awaitOutput } = await import("../node/rpc/output.ts");
-        return await awaitOutput(query, { plugins, nodeName, cib: () => lockCib([]), redact: withoutMarked });
+        return await awaitOutput(query, { plugins, nodeName, cib: () => lockCib([]), redact: withoutMarked }, units);
       },
     };
   }

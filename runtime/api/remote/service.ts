@@ -92,12 +92,16 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
  * Serves the requests of other members for a remote node whose link this member holds: the output of its services, and
  * the trial of a new plugin version (`remoteProof`). Texts from the remote node are redacted here.
  */
-function relayRequests(links: RemoteLinks, { host: { rpc }, redact }: RemoteServiceDeps): void {
+function relayRequests(links: RemoteLinks, { host, redact }: RemoteServiceDeps): void {
+  const { rpc } = host;
   const clean = (text: string): string => sanitizeMessage(redact(text));
 
   rpc.serve("remoteOutput", async ({ node, query }) => {
+    const { requestRemoteOutput } = await import("../../node/rpc/output.ts");
     const timeoutMs = RPC_METHODS.output.timeoutMs + (query.waitMs ?? 0);
-    const result = await links.request(node, "output", { query }, timeoutMs).catch(() => undefined);
+    const result = await requestRemoteOutput(query, host.cib, (params) =>
+      links.request(node, "output", params, timeoutMs),
+    );
     if (result === undefined) return {};
 
     const outputs = result.outputs.map((output) =>

@@ -98,8 +98,9 @@ function whereElse(primitive: ConfiguredResource, configuration: Configuration):
   const parameters = readParameters(primitive, configuration.input);
 
   const unit = unitOfResource(primitive, configuration);
+  // For the nodes below `FEATURES.journals`.
   if (unit !== undefined)
-    return `No member has shown a journal of "${id}". If it has run on a remote node or an older release, run there: journalctl -u ${unit}`;
+    return `No node has shown a journal of "${id}". If it has run on a node with 0.4.0, run there: journalctl -u ${unit}`;
 
   const [container = id] = traitValues(traits, "containerParameter", parameters);
   if (traits.containerParameter !== undefined)

@@ -16,6 +16,7 @@ import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
+import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import { parametersOn } from "../../services/agent-requests.ts";
 import type { ConfiguredNode } from "../config/config.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
@@ -27,6 +28,11 @@ const JOURNAL_POLL_MS = 1_000;
 type Query = RpcParams<"output">["query"];
 type Outputs = RpcResult<"output">["outputs"];
 
+interface ResourceUnit {
+  readonly resource: string;
+  readonly unit: string;
+}
+
 export interface OutputDeps {
   readonly plugins: Pick<PluginHost, "output">;
   readonly nodeName: string;
@@ -36,13 +42,20 @@ export interface OutputDeps {
   readonly redact: (text: string) => string;
 }
 
-/** Resolves when there are new lines, or after the query's `waitMs`. */
-export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcResult<"output">> {
+/**
+ * Resolves when there are new lines, or after the query's `waitMs`. `knownUnits` is for a remote node, which has no CIB
+ * and gets them from its owner.
+ */
+export async function awaitOutput(
+  query: Query,
+  deps: OutputDeps,
+  knownUnits?: readonly ResourceUnit[],
+): Promise<RpcResult<"output">> {
   const { isEstablished = () => true } = deps;
   if (!(await poll(isEstablished, { intervalMs: POLL_MS, timeoutMs: OUTPUT_LIMITS.waitMs }))) return { outputs: [] };
 
   const untilMs = performance.now() + (query.waitMs ?? 0);
-  const units = unitsOf(query, deps);
+  const units = new Map((knownUnits ?? unitsOf(query, deps.cib())).map(({ resource, unit }) => [resource, unit]));
   const pollMs = units.size === 0 ? POLL_MS : JOURNAL_POLL_MS;
   for (;;) {
     const outputs = await readOutputs(query, units, deps);
@@ -52,16 +65,14 @@ export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcRe
   }
 }
 
-/** The systemd unit of each requested resource that has one. A remote node knows of none, because it has no CIB. */
-function unitsOf({ resources }: Query, { cib }: OutputDeps): ReadonlyMap<string, string> {
-  const configuration = configurationAt(cib(), momentAt(epochMs(), localZone));
-  return new Map(
-    resources.flatMap((id) => {
-      const resource = readPrimitive(configuration, baseId(id));
-      const unit = resource && unitOfResource(resource, configuration);
-      return unit ? [[id, unit] as const] : [];
-    }),
-  );
+/** The systemd unit of each requested resource that has one. */
+function unitsOf({ resources }: Query, cib: Element): ResourceUnit[] {
+  const configuration = configurationAt(cib, momentAt(epochMs(), localZone));
+  return resources.flatMap((resource) => {
+    const primitive = readPrimitive(configuration, baseId(resource));
+    const unit = primitive && unitOfResource(primitive, configuration);
+    return unit ? [{ resource, unit }] : [];
+  });
 }
 
 async function readOutputs(query: Query, units: ReadonlyMap<string, string>, deps: OutputDeps): Promise<Outputs> {
@@ -119,4 +130,16 @@ export async function collectOutput(
 
   const result = await rpc.call(id, "output", { query }, query.waitMs);
   return result === undefined ? { state: "silent", outputs: [] } : { state: "answered", outputs: result.outputs };
+}
+
+/** Asks the daemon of a remote node, through `request`. Undefined if it does not answer. */
+export async function requestRemoteOutput(
+  query: Query,
+  cib: Element,
+  request: (params: LinkParams<"output">) => Promise<LinkResult<"output"> | undefined>,
+): Promise<LinkResult<"output"> | undefined> {
+  const units = unitsOf(query, cib);
+  const withJournals = units.length === 0 ? undefined : await request({ query, units }).catch(() => undefined);
+  // A daemon below `FEATURES.journals` rejects `units`.
+  return withJournals ?? (await request({ query }).catch(() => undefined));
 }

@@ -6,13 +6,13 @@ import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { STRAY_QUESTIONS, strayFindingSchema } from "../../model/records/preflight/strays.ts";
-import { filesRequestSchema, surveySchema } from "../../model/records/preflight/survey.ts";
 import type { PreflightFinding } from "../../model/records/preflight/suppliers.ts";
-import { TAKES_NAME_CAUSE } from "../../services/calls.ts";
+import { filesRequestSchema, surveySchema } from "../../model/records/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
+import { TAKES_NAME_CAUSE } from "../../services/calls.ts";
 import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
-import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
+import { OUTPUT_LIMITS, outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { preflightRequest, preflightResponse, surveyCallSchema } from "../peer/readiness.ts";
 
 /** The limits on the attributes of one remote node, so that it cannot fill the CIB. */
@@ -114,7 +114,14 @@ const METHODS = {
   },
   /** Announces virtual IPs to the node's neighbours. */
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
-  output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
+  /** Reads the output of services, and the journals of their `units`. */
+  output: {
+    params: {
+      query: outputQuerySchema,
+      units: Type.Optional(Type.Array(closed({ resource, unit: value }), { maxItems: OUTPUT_LIMITS.instances })),
+    },
+    result: { outputs: outputsSchema },
+  },
   /** Runs a preflight check. */
   "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   /** Looks for a copy of a service that runs although the cluster has not started it there. */
