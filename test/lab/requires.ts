@@ -11,6 +11,7 @@ type Capability = keyof typeof CAPABILITIES;
 
 export type Requirement = Capability | SharedPath | Packages;
 
+const PIDS_V1 = "/sys/fs/cgroup/pids";
 const OVERLAY =
   "mkdir /mnt/upper /mnt/work; mount -t overlay -o lowerdir=/etc,upperdir=/mnt/upper,workdir=/mnt/work lab /etc";
 
@@ -23,7 +24,11 @@ const CAPABILITIES = {
   overlays: { description: "the right to mount overlay file systems (root)", probe: () => worksInNamespaces(OVERLAY) },
   cgroups: {
     description: "the right to make cgroups of version 2 (root)",
-    probe: () => allowed("sh", "-c", 'test -n "$0" && rmdir "$(mktemp -d -p "$0")"', cgroupRoot() ?? ""),
+    probe: () => mayCreateCgroupIn(cgroupRoot()),
+  },
+  "task limits": {
+    description: "the right to make cgroups with the controller pids (root, and that controller enabled)",
+    probe: () => mayCreateCgroupIn(pidsRoot()),
   },
   "loop devices": { description: "loop devices (root)", probe: () => allowed("losetup", "--find") },
 } as const;
@@ -47,6 +52,19 @@ export function cgroupRoot(): string | undefined {
   if (process.platform !== "linux") return undefined;
   const mounts = readFileSync("/proc/self/mountinfo", "utf8").split("\n");
   return mounts.find((line) => line.includes(" - cgroup2 "))?.split(" ")[4];
+}
+
+/** The directory below which a new cgroup has the controller `pids`, in either version of cgroups. */
+export function pidsRoot(): string | undefined {
+  if (existsSync(join(PIDS_V1, "cgroup.procs"))) return PIDS_V1;
+
+  const root = cgroupRoot();
+  const isEnabled = root !== undefined && /\bpids\b/.test(readFileSync(join(root, "cgroup.subtree_control"), "utf8"));
+  return isEnabled ? root : undefined;
+}
+
+function mayCreateCgroupIn(root: string | undefined): boolean {
+  return root !== undefined && allowed("sh", "-c", 'rmdir "$(mktemp -d -p "$0")"', root);
 }
 
 function missingParts(requirement: Requirement): string[] {

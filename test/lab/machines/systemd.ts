@@ -2,16 +2,16 @@
 // from the host's systemd, if any. The node runs under the project's unit file.
 
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { eventually } from "../../eventually.ts";
 import { allowed, type Command, runSync } from "../command.ts";
 import { type ClusterNode, type Environment, Machine, type Machines, POWER_MARKER } from "../machine.ts";
 import type { Network } from "../network.ts";
 import { cgroupRoot, type Requirement } from "../requires.ts";
+import { createTaskGroup } from "../task-limits.ts";
 
 const INIT = "/lib/systemd/systemd";
-const PIDS_V1 = "/sys/fs/cgroup/pids";
 
 export const SYSTEMD: readonly Requirement[] = ["namespaces", "cgroups", { [INIT]: "systemd" }];
 
@@ -145,23 +145,11 @@ export class SystemdMachine extends Machine {
       return () => writeFileSync(own, "max");
     }
 
-    // The controller belongs to cgroups of version 1. A process may end while it is moved.
-    const move = (from: string, to: string) =>
-      allowed(
-        "sh",
-        "-c",
-        'for p in $(find "$0" -name cgroup.procs -exec cat {} +); do echo $p > "$1/cgroup.procs"; done',
-        from,
-        to,
-      );
-    const group = join(PIDS_V1, basename(this.#cgroup));
-    mkdirSync(group);
-    move(this.#cgroup, group);
-    writeFileSync(join(group, "pids.max"), "1");
-    return () => {
-      move(group, PIDS_V1);
-      rmdirSync(group);
-    };
+    // The controller belongs to cgroups of version 1. A process may end while it is listed.
+    const list = 'find "$0" -name cgroup.procs -exec cat {} + 2>/dev/null || true';
+    const group = createTaskGroup(runSync(["sh", "-c", list, this.#cgroup]).match(/\d+/g) ?? []);
+    writeFileSync(group.limitFile, "1");
+    return group.dissolve;
   }
 
   override async dispose(): Promise<void> {

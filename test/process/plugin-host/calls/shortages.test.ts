@@ -1,20 +1,10 @@
 // Tests monitors on a node that lacks tasks, memory or file descriptors, on the real plugin host.
 
 import assert from "node:assert/strict";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { succeeds } from "../../../../runtime/os/best-effort.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 import { useForklessSpawn } from "../../../../runtime/os/programs/spawn.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
@@ -22,6 +12,7 @@ import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { isUnknownAnswer } from "../../../../runtime/services/executor/unknown-states.ts";
 import { readingOf } from "../../../../runtime/services/start-records/readings.ts";
 import { eventually } from "../../../eventually.ts";
+import { createTaskGroup, requiresTaskLimits } from "../../../lab/task-limits.ts";
 
 /** Its monitor runs a program. The parameter `reaction` says what it does if that cannot start. */
 const PLUGIN = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -132,30 +123,14 @@ test("a monitor fails if its program cannot start for another reason, or if its 
   assert.equal(await call("monitor"), "failed");
 });
 
-/** Moves this process into a new group of the controller `pids`, until the test ends. */
-function enterTaskGroup(t: TestContext): string | undefined {
-  const memberships = readFileSync("/proc/self/cgroup", "utf8");
-  const version1 = /^\d+:pids:(.*)$/m.exec(memberships)?.[1];
-  const root = version1 === undefined ? "/sys/fs/cgroup" : "/sys/fs/cgroup/pids";
-  const former = join(root, version1 ?? /^0::(.*)$/m.exec(memberships)?.[1] ?? "");
-  const group = join(root, `systole-test-${Date.now()}`);
-  const enter = (directory: string) => writeFileSync(join(directory, "cgroup.procs"), `${process.pid}`, { flag: "r+" });
-  if (!succeeds(() => mkdirSync(group))) return undefined;
+const skip = requiresTaskLimits();
 
-  t.after(() => {
-    succeeds(() => enter(former));
-    rmdirSync(group);
-  });
-  return existsSync(join(group, "pids.max")) && succeeds(() => enter(group)) ? group : undefined;
-}
-
-test("a script cannot tell if the limit of tasks refuses one of its own forks", async (t) => {
-  const group = enterTaskGroup(t);
-  if (group === undefined) return t.skip("not on this kernel: this user cannot limit the tasks of a control group");
+test("a script cannot tell if the limit of tasks refuses one of its own forks", { skip }, async (t) => {
+  const { limitFile: limit, dissolve } = createTaskGroup([`${process.pid}`]);
+  t.after(dissolve);
 
   const { at, call } = openSite(t, "lab");
   await call("start");
-  const limit = join(group, "pids.max");
   writeFileSync(at("check"), `trap 'echo max >${limit}; exit 7' EXIT; echo 0 >${limit}; /bin/true; :`);
   assert.equal(await call("monitor"), "cannot tell, was running");
 
