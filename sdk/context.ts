@@ -319,6 +319,11 @@ export interface Schedule {
    * progress.
    */
   recheck(afterMs: number): Promise<void>;
+  /**
+   * Says in a few words what a pending start waits for. The status shows that beside the operation;
+   * an empty text removes it. Has no effect in other operations. Nodes of 0.4.0 lack this function.
+   */
+  progress?(detail: string): Promise<void>;
 }
 
 /** Legacy ciphers that the sandbox's `node:crypto` lacks. */

@@ -84,6 +84,7 @@ const permissions = {
     "rpm --query --nosignature --nodigest --queryformat=* --nomanifest --package -- ...",
   ],
   record: true,
+  schedule: true,
   daemon: [],
   net: ["{address}", "{health}"],
   unix: ["{address}"],
@@ -110,7 +111,7 @@ async function systemctl(run: Run, args: readonly string[]): Promise<RunResult> 
   return result;
 }
 
-function unitOf({ fs, log, params: { unit }, record, remainingMs, run, sleep }: Ctx): SystemdUnit {
+function unitOf({ fs, log, params: { unit }, record, remainingMs, run, schedule, sleep }: Ctx): SystemdUnit {
   return new SystemdUnit(unit, {
     systemctl: (args) => systemctl(run, args),
     journalctl: (args) =>
@@ -129,6 +130,7 @@ function unitOf({ fs, log, params: { unit }, record, remainingMs, run, sleep }: 
     },
     remove: (path) => fs.remove(path),
     warn: (text) => log.warn(text),
+    progress: (detail) => schedule.progress?.(detail),
   });
 }
 

@@ -35,6 +35,7 @@ import { Router } from "./router.ts";
 import { ServiceMessages } from "./service-messages.ts";
 import { SharedRecords } from "./shared-records.ts";
 import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./shutdown.ts";
+import { withProgress } from "./start-progress.ts";
 import { watchdogCallOf } from "./watchdog/watchdogs.ts";
 
 export type { NodeMachine, OperationInFlight } from "./node-machine.ts";
@@ -157,7 +158,8 @@ class ClusterNode implements NodeMachine {
     const { controller, executor, fencer } = this.#router;
     const elsewhere = controller.inFlight.filter((operation) => operation.node !== this.#config.self);
     const fences = fencer.underWay(this.#nowMs);
-    const all = [...executor.inFlight, ...elsewhere.map(({ what, sinceMs }) => ({ what, sinceMs })), ...fences];
+    const own = executor.inFlight.map((operation) => ({ ...operation, node: this.#config.self }));
+    const all = [...[...own, ...elsewhere].map((operation) => withProgress(operation, this.cib)), ...fences];
     return all.sort((a, b) => a.sinceMs - b.sinceMs);
   }
 

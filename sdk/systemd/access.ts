@@ -27,6 +27,8 @@ export interface SystemdAccess {
   writeDropIn(directory: string, path: string, text: string): Promise<boolean>;
   remove(path: string): Promise<unknown>;
   warn(text: string): void;
+  /** Shows in the status what a start waits for. An empty text removes that. */
+  progress?(detail: string): unknown;
 }
 
 /** The operation in which a unit is controlled. An agent passes its `ctx`. */

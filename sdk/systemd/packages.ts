@@ -171,11 +171,17 @@ export async function awaitPackages(
       family,
       hasWaited ? await findInstallers(access) : installers,
     );
-    if (installation === undefined || phaseOf(await manager.readUnit(unit)) === "up") return hasWaited;
+    if (installation === undefined || phaseOf(await manager.readUnit(unit)) === "up") {
+      if (hasWaited) await access.progress?.("");
+      return hasWaited;
+    }
     if (call.remainingMs() < reserveMs)
       throw new AgentError("generic", `${unit} was not started, because ${installation}. Let the installation finish.`);
 
-    if (!hasWaited) access.warn(`The start of ${unit} waits, because ${installation}.`);
+    if (!hasWaited) {
+      access.warn(`The start of ${unit} waits, because ${installation}.`);
+      await access.progress?.(`waiting, because ${installation}`);
+    }
     await call.sleep(POLL_MS);
   }
 }

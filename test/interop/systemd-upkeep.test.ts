@@ -85,8 +85,11 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
 
       const stopped = await begin("shop", "pre");
       await waits(1);
+      const isShown = async () => (await sh("systole status || true")).includes(`${tool} is installing shop`);
+      await eventually(isShown, "the status says why the start waits");
       await finish();
       await starts(stopped);
+      await eventually(async () => !(await isShown()), "the status no longer says that");
 
       // The package starts the unit itself.
       const restarted = await begin("shop", "post");

@@ -75,7 +75,7 @@ export function reportText(report: Report): string | null {
 }
 
 const MAX_FIGURES = 16;
-const MAX_DETAIL_CHARACTERS = 120;
+export const MAX_DETAIL_CHARACTERS = 120;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** Anyone can set an attribute, so malformed members are dropped. */

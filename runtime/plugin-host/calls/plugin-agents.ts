@@ -29,6 +29,7 @@ import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb } from "./agent-verbs.ts";
 import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
+import { progressReporter } from "./progress.ts";
 
 export interface LoadedAgent {
   readonly manifest: Manifest;
@@ -167,7 +168,8 @@ export class PluginAgents {
       invocation.begin({ permissions: { ...manifest.permissions }, defaults, ...given({ code }) });
 
       const placement = placementOf(call);
-      const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isMonitor, placement });
+      const onProgress = progressReporter(call, this.#deps, instance.redact);
+      const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isMonitor, placement, onProgress });
       const caller = UNRECORDED_MONITOR in call.meta ? withoutTraces(full) : full;
       // 0: the context is the function's first argument.
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);

@@ -98,6 +98,8 @@ export interface OperationParts extends Pick<HostContext, "placement"> {
   readonly intervalMs?: number | undefined;
   /** See `RunContext`. */
   readonly isMonitor?: boolean | undefined;
+  /** Publishes what the operation waits for. */
+  readonly onProgress?: (detail: string) => void;
 }
 
 export interface CallParts extends OperationParts {
@@ -185,6 +187,10 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
 function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: CallParts, guard: Guard): Schedule {
   return {
     intervalMs: guard(async () => call.intervalMs ?? 0),
+    progress: guard(async (detail: string) => {
+      limits.count("cluster");
+      call.onProgress?.(detail);
+    }),
     recheck: guard(async (afterMs) => {
       limits.count("cluster");
       onRecheck?.(resource, Math.max(MIN_RECHECK_MS, Math.ceil(afterMs)));

@@ -16,6 +16,7 @@ import type { Attempt, Invocation } from "../../services/start-records/invocatio
 import { agentName } from "../../services/start-records/records.ts";
 import type { ScriptRunner } from "../calls/agents.ts";
 import type { InstanceDeps } from "../calls/instance.ts";
+import { progressReporter } from "../calls/progress.ts";
 import { redact } from "../catalogue/redact.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
 import type { PreflightCall } from "../types.ts";
@@ -60,6 +61,7 @@ export interface AgentClass {
     warn: (text: string) => void,
     configured?: Invocation["configured"],
     record?: SharedRecord,
+    progress?: (detail: string) => void,
   ): Promise<ScriptCommand | Procedure>;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
@@ -84,7 +86,7 @@ const KEPT_ERROR_BYTES = 16_384;
 /** Monitor results of a healthy or cleanly stopped service. */
 const IS_STATE = new Set<number>([OCF.ok, OCF.notRunning, OCF.promoted, OCF.degraded, OCF.degradedPromoted]);
 
-type ScriptDeps = Pick<InstanceDeps, "childEnvironment" | "log" | "cluster" | "replaceRecord">;
+type ScriptDeps = Pick<InstanceDeps, "childEnvironment" | "log" | "cluster" | "replaceRecord" | "onReport">;
 
 export class ScriptAgents implements ScriptRunner {
   readonly #classes: ReadonlyMap<string, AgentClass>;
@@ -125,7 +127,8 @@ export class ScriptAgents implements ScriptRunner {
     const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isMonitor };
     const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
     const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
-    const command = await agentClass.command(call, run, warn, invocation.configured, this.#recordOf(call));
+    const progress = progressReporter(call, this.#deps, (text) => redact(text, secrets));
+    const command = await agentClass.command(call, run, warn, invocation.configured, this.#recordOf(call), progress);
 
     signal.throwIfAborted();
     // Writes the start record, if this call needs one. A script has no permissions to record.

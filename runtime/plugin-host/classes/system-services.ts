@@ -28,7 +28,7 @@ export function systemServices(
   const systemd = lazySystemdUnits(paths);
   const classOfMachine = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
-    command: (call, run, warn) => classOfMachine().command(call, run, warn),
+    command: (...args) => classOfMachine().command(...args),
     preflight: (call, check) => classOfMachine().preflight(call, check),
     release: async (...args) => classOfMachine().release?.(...args),
     strayCheck: async (...args) => classOfMachine().strayCheck?.(...args),

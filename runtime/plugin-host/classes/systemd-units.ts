@@ -78,13 +78,13 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
   };
 
   return {
-    async command(call, run, warn, _configured, jobRecord) {
+    async command(call, run, warn, _configured, jobRecord, progress) {
       const verb = verbFor(call, { monitor: "monitor", start: "start", stop: "stop", reload: "reload" } as const);
       const { id, type } = call.resource;
       if (!existsSync(runtimeDirectory))
         throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
 
-      const unit = open(type, run, { warn, ...given({ jobRecord }) });
+      const unit = open(type, run, { warn, ...given({ jobRecord, progress }) });
       return {
         perform(signal) {
           const unitCall = { ...callOf(signal, call.timeoutMs), placement: placementOf(call) };

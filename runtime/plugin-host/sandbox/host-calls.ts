@@ -212,6 +212,9 @@ const METHODS: readonly HostMethod[] = [
     granted(context, "record").replace(expected, value),
   ),
   method("schedule.intervalMs", Form({}), (context) => granted(context, "schedule").intervalMs()),
+  method("schedule.progress", Form({ detail: Type.String() }), async (context, { detail }) =>
+    granted(context, "schedule").progress?.(detail),
+  ),
   method("schedule.recheck", Form({ afterMs: Type.Number() }), (context, { afterMs }) =>
     granted(context, "schedule").recheck(afterMs),
   ),

@@ -52,6 +52,13 @@ const MANY_BUSY = 8;
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
+interface RunningOperation {
+  readonly what: string;
+  readonly sinceMs: number;
+  readonly action: string;
+  readonly resource: string;
+}
+
 export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
   readonly #resources = new Map<string, ResourceState>();
@@ -209,12 +216,17 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return [...withoutResult(this.#busy.all), ...this.#results.unacknowledgedOperations];
   }
 
-  get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {
-    const list: { what: string; sinceMs: number }[] = [];
+  get inFlight(): readonly RunningOperation[] {
+    const list: RunningOperation[] = [];
     for (const { running } of this.#busy.all) {
       if (running === undefined) continue;
       const { action, resource } = running.run.operation;
-      list.push({ what: `${action} of ${resource.id} on ${this.#config.name}`, sinceMs: running.run.startedMs });
+      list.push({
+        what: `${action} of ${resource.id} on ${this.#config.name}`,
+        sinceMs: running.run.startedMs,
+        action,
+        resource: resource.id,
+      });
     }
     return list;
   }

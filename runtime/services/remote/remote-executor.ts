@@ -46,7 +46,7 @@ export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffe
   }
 
   get inFlight(): Executor["inFlight"] {
-    return this.#executor.inFlight.map(({ what, sinceMs }) => ({ what, sinceMs: sinceMs + this.#lagMs }));
+    return this.#executor.inFlight.map((running) => ({ ...running, sinceMs: running.sinceMs + this.#lagMs }));
   }
 
   get uncommitted(): readonly Operation[] {

@@ -141,7 +141,11 @@ export function guestContext(
       inspect: callHost("processes.inspect"),
     },
     record: { get: callHost("record.get"), replace: callHost("record.replace") },
-    schedule: { intervalMs: callHost("schedule.intervalMs"), recheck: callHost("schedule.recheck") },
+    schedule: {
+      intervalMs: callHost("schedule.intervalMs"),
+      recheck: callHost("schedule.recheck"),
+      progress: callHost("schedule.progress"),
+    },
     promotionScore: callHost("promotionScore"),
   };
 }
