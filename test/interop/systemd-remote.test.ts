@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration } from "../lab/cluster.ts";
-import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
+import { JOURNAL_UNITS, SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
 import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { requires } from "../lab/requires.ts";
 
@@ -53,4 +53,24 @@ test("a unit on a remote node is recovered, outlives a restart of the daemon, an
     cluster.watch.events.filter(({ code }) => code === "remote-lost" || code === "fenced"),
     [],
   );
+});
+
+test("the logs of a unit on a remote node have its journal, redacted", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const remotes = await RemoteNodes.create(cluster, { machines: systemdMachines(() => UNIT) });
+  const [n1, r1 = assert.fail()] = [cluster.node("n1"), ...remotes.nodes];
+  const machine = remotes.machine(r1);
+  for (const [name, text] of Object.entries(JOURNAL_UNITS)) machine.unit(name, text);
+  const command = "/bin/sh -c 'echo login my-shop-password; exec sleep infinity'";
+  machine.unit("db.service", `[Service]\nStandardOutput=journal\nExecStart=${command}\n`);
+  await cluster.startAll();
+  await cluster.give(n1, configuration(cluster, { resources: remotes.connections() + DB, constraints: ON_R1 }));
+  await remotes.joinAll(n1);
+  await cluster.runs(n1, "db", (on) => on === "r1");
+
+  await cluster.sh(n1, "echo my-shop-password | systole secret set shop");
+  machine.run("sh", "-c", "mount -t tmpfs tmpfs /var/log; systemctl start systemd-journald; systemctl restart db");
+  const logs = () => cluster.sh(n1, "systole resource logs db 2>&1 || true");
+  await eventually(async () => (await logs()).includes("login"), "the journal is shown", { state: logs });
+  assert.doesNotMatch(await logs(), /my-shop-password|journalctl/);
 });

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
-import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
+import { JOURNAL_UNITS, SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires(...SYSTEMD);
@@ -85,7 +85,7 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
 
       const stopped = await begin("shop", "pre");
       await waits(1);
-      const isShown = async () => (await sh("systole status || true")).includes(`${tool} is installing shop`);
+      const isShown = async () => (await sh("systole status || true")).includes(`waiting, because ${tool} is`);
       await eventually(isShown, "the status says why the start waits");
       await finish();
       await starts(stopped);
@@ -146,10 +146,8 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
   });
 
   test(`${kind}: the logs of a timer have the journal of its job, redacted, and page by page`, { skip }, async (t) => {
-    const early = "[Unit]\nDefaultDependencies=no\n";
     const { sh } = await startSite(t, {
-      "systemd-journald.socket": `${early}[Socket]\nListenStream=/run/systemd/journal/stdout\nListenDatagram=/run/systemd/journal/socket\nPassCredentials=yes\n`,
-      "systemd-journald.service": `${early}Requires=systemd-journald.socket\n[Service]\nType=notify\nExecStart=/lib/systemd/systemd-journald\nStandardOutput=null\n`,
+      ...JOURNAL_UNITS,
       "job.service": "[Service]\nType=oneshot\nStandardOutput=journal\nExecStart=/bin/sh /run/job\n",
       "other.service": "[Service]\nType=oneshot\nStandardOutput=journal\nExecStart=/bin/echo stranger\n",
       "job.timer": "[Timer]\nOnActiveSec=1h\n",

@@ -18,6 +18,13 @@ export const SYSTEMD: readonly Requirement[] = ["namespaces", "cgroups", { [INIT
 /** The shipped unit file. */
 export const UNIT = readFileSync(join(import.meta.dirname, "../../../runtime/packaging/systole.service"), "utf8");
 
+const EARLY = "[Unit]\nDefaultDependencies=no\n";
+/** The units of a machine that needs a journal. */
+export const JOURNAL_UNITS = {
+  "systemd-journald.socket": `${EARLY}[Socket]\nListenStream=/run/systemd/journal/stdout\nListenDatagram=/run/systemd/journal/socket\nPassCredentials=yes\n`,
+  "systemd-journald.service": `${EARLY}Requires=systemd-journald.socket\n[Service]\nType=notify\nExecStart=/lib/systemd/systemd-journald\nStandardOutput=null\n`,
+};
+
 /** Long enough to install a package on a busy machine. */
 const COMMAND_TIMEOUT_MS = 300_000;
 const NAMESPACES = ["--cgroup", "--pid", "--mount", "--ipc", "--uts"];
