@@ -2,7 +2,7 @@
 // and reports exactly one outcome. Every kind of plugin uses the same sequence: `plugin-call`, optionally
 // `plugin-abort`, then `plugin-outcome`.
 
-import type { Alert } from "../../sdk/mod.ts";
+import type { Alert, Notice } from "../../sdk/mod.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import type { agentCallSchema, agentOutcomeSchema } from "./wire/agent-calls.ts";
@@ -109,10 +109,22 @@ export type AlertCall = {
   readonly id: number;
   readonly sink: AlertSink;
   readonly timeoutMs: number;
-} & ({ readonly verb: "deliver"; readonly alert: Alert } | { readonly verb: "check"; readonly alert?: never });
+} & (
+  | { readonly verb: "deliver"; readonly alert: Alert; readonly notice?: never }
+  | { readonly verb: "notify"; readonly alert?: never; readonly notice: Notice }
+  | { readonly verb: "check"; readonly alert?: never; readonly notice?: never }
+);
+
+/** What a sink takes: it has `deliver`, it has `notify`, and it asks for `reminders`. */
+export interface SinkAbilities {
+  readonly events: boolean;
+  readonly notices: boolean;
+  readonly reminders: boolean;
+}
 
 export type AlertOutcome =
-  | { readonly outcome: "done" }
+  /** `abilities` answers the check of a plugin. */
+  | { readonly outcome: "done"; readonly abilities?: SinkAbilities }
   /** A retry is useless: the plugin is missing, misconfigured, or says so. */
   | { readonly outcome: "refused"; readonly reason: string }
   /** The endpoint is gone until the recipient's configuration changes. */

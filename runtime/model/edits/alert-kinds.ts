@@ -11,3 +11,8 @@ export const FAILURES_ONLY = "failures-only";
  * ring for every alert.
  */
 export const OUTAGE_ENDS = "outage-ends";
+
+/** The meta attribute of a recipient that is told of problems instead of events. */
+export const PROBLEMS = "problems";
+/** The meta attribute with the interval of a recipient's heartbeats. */
+export const HEARTBEAT = "heartbeat";

@@ -5,7 +5,7 @@ import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { assignmentFor, assignmentsOf, effectiveValues } from "../../model/cib/attribute-sets.ts";
-import { FAILURES_ONLY, OUTAGE_ENDS } from "../../model/edits/alert-kinds.ts";
+import { FAILURES_ONLY, HEARTBEAT, OUTAGE_ENDS, PROBLEMS } from "../../model/edits/alert-kinds.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import type { RuleInput } from "../../model/values/rule.ts";
 import { isTrue } from "../../model/values/text.ts";
@@ -28,6 +28,10 @@ export interface Sink extends AlertSink {
   readonly failuresOnly: boolean;
   /** With `failuresOnly`: the recipient is also told when a failure ends. */
   readonly outageEnds: boolean;
+  /** The recipient is told of problems instead of events. So is one whose sink takes no events. */
+  readonly problems: boolean;
+  /** The interval of its heartbeats. 0 for none. */
+  readonly heartbeatMs: number;
   /** The selected attribute names; undefined selects all. */
   readonly attributes: ReadonlySet<string> | undefined;
 }
@@ -84,6 +88,8 @@ function sinkOf(alert: Element, recipient: Element | undefined, input: RuleInput
     timestampFormat: meta.get("timestamp-format") ?? DEFAULT_TIMESTAMP_FORMAT,
     failuresOnly: isTrue(meta.get(FAILURES_ONLY)),
     outageEnds: isTrue(meta.get(OUTAGE_ENDS)),
+    problems: isTrue(meta.get(PROBLEMS)),
+    heartbeatMs: parseIntervalMs(meta.get(HEARTBEAT)),
     ...selection(alert),
   };
 }
