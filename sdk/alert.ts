@@ -6,39 +6,12 @@
 // of kind `dropped`.
 
 import type { Static, TObject } from "typebox";
+import type { AlertFacts } from "./alert-facts.ts";
 import type { Context } from "./context.ts";
+import type { Notice } from "./notice.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
 import type { UnsafeSetting } from "./unsafe-settings.ts";
-
-/** Fields of every alert. In parentheses: the matching variable of a Pacemaker alert agent. */
-export interface AlertFacts {
-  /** Unique per alert and recipient, and the same in every retry. */
-  readonly deliveryId: string;
-  /** Sequence number on the sending node, from 1 at each of its starts. (CRM_alert_node_sequence) */
-  readonly sequence: number;
-  /**
-   * Time of the event on the sending node, in milliseconds since 1970. (CRM_alert_timestamp_epoch,
-   * CRM_alert_timestamp_usec)
-   */
-  readonly epochMs: number;
-  /** The same time, in the configured `timestamp-format`. (CRM_alert_timestamp) */
-  readonly timestamp: string;
-  /** The property `cluster-name`, if set. */
-  readonly cluster?: string;
-  /** Name of the sending node. */
-  readonly sender: string;
-  /** The recipient's value, if the alert has recipients. (CRM_alert_recipient) */
-  readonly recipient?: string;
-  /** The event as one human-readable sentence. */
-  readonly text: string;
-  /**
-   * Set if the degradation or failover risk that the alert reports is an expected effect of planned work. If the
-   * condition outlasts that work, the alert is sent again without `planned`. (CRM_alert_planned, which Pacemaker does
-   * not set)
-   */
-  readonly planned?: true;
-}
 
 /** A node joined or left the cluster. Sent by the coordinator. */
 export interface NodeAlert extends AlertFacts {
@@ -144,8 +117,8 @@ export type NotDelivered =
   /** The recipient no longer exists. There are no retries until its configuration changes. */
   | { readonly gone: true; readonly reason: string };
 
-/** The definition of an alert sink. */
-export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permissions = Permissions> {
+/** The members of every alert sink. It also needs `deliver`, `notify` or both. */
+export interface SinkSpec<Schema extends TObject = TObject, P extends Permissions = Permissions> {
   /** Also the file name: lower-case letters, digits and hyphens. In the CIB: `<alert path="systole:NAME">`. */
   readonly name: string;
   /** One line. */
@@ -166,18 +139,52 @@ export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permi
    */
   readonly memoryLimitMiB?: number;
   /** Suggested timeout, such as "10s". The meta attribute `timeout` in the CIB applies (default 30s). */
-  readonly timeouts?: Partial<Record<"deliver", string>>;
+  readonly timeouts?: Partial<Record<"deliver" | "notify", string>>;
+  /**
+   * Open problems are sent to `notify` again each minute, with `isReminder`. Set it if the recipient can forget them,
+   * and ignores a repetition.
+   */
+  readonly reminders?: boolean;
+  /** Set it if the protocol has no acknowledgement. `alert test` then says that the test was sent, not accepted. */
+  readonly unconfirmed?: boolean;
   /**
    * Resolves when the recipient has the alert. A rejection is retried, except for an AgentError with a code other than
    * `generic`, which drops the alert. `ctx.resource` is the id of the recipient, or of the alert if it has none.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: most sinks return nothing, and say so.
+  deliver?(alert: Alert, ctx: Context<Static<Schema>, P>): Promise<NotDelivered | void>;
+  /**
+   * Resolves when the recipient has the notice, and fails like `deliver`. It gets the problems of a recipient with
+   * `--problems`, and the heartbeats of one with `--heartbeat`. A sink without `deliver` always gets problems.
+   */
+  // biome-ignore lint/suspicious/noConfusingVoidType: as for `deliver`.
+  notify?(notice: Notice, ctx: Context<Static<Schema>, P>): Promise<NotDelivered | void>;
+}
+
+/** The definition of an alert sink that takes events. */
+export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permissions = Permissions>
+  extends SinkSpec<Schema, P> {
+  /** See `SinkSpec`. */
+  // biome-ignore lint/suspicious/noConfusingVoidType: as in `SinkSpec`.
   deliver(alert: Alert, ctx: Context<Static<Schema>, P>): Promise<NotDelivered | void>;
+}
+
+/** The definition of an alert sink that takes problems and heartbeats. */
+export interface NoticeSinkSpec<Schema extends TObject = TObject, P extends Permissions = Permissions>
+  extends SinkSpec<Schema, P> {
+  /** See `SinkSpec`. */
+  // biome-ignore lint/suspicious/noConfusingVoidType: as in `SinkSpec`.
+  notify(notice: Notice, ctx: Context<Static<Schema>, P>): Promise<NotDelivered | void>;
 }
 
 /** Defines an alert sink, without running anything. Make it the default export of a file of the same name. */
 export function defineAlertSink<Schema extends TObject, const P extends Permissions = Record<never, never>>(
   spec: AlertSinkSpec<Schema, P>,
-): Plugin<"alert", AlertSinkSpec<Schema, P>> {
+): Plugin<"alert", AlertSinkSpec<Schema, P>>;
+/** Defines an alert sink that takes no events. */
+export function defineAlertSink<Schema extends TObject, const P extends Permissions = Record<never, never>>(
+  spec: NoticeSinkSpec<Schema, P>,
+): Plugin<"alert", NoticeSinkSpec<Schema, P>>;
+export function defineAlertSink(spec: SinkSpec): Plugin<"alert", SinkSpec> {
   return brand("alert", spec);
 }

@@ -142,9 +142,12 @@ const SHAPES: Readonly<Record<string, Shape>> = {
   }),
   alert: shapeOf<AlertSinkSpec>({
     ...SANDBOXED,
-    timeouts: shapeOf<AlertSinkSpec["timeouts"]>({ deliver: true }),
+    timeouts: shapeOf<AlertSinkSpec["timeouts"]>({ deliver: true, notify: true }),
     unsafe: true,
+    reminders: true,
+    unconfirmed: true,
     deliver: true,
+    notify: true,
   }),
   arbiter: shapeOf<ArbiterSpec>({
     ...SANDBOXED,

@@ -4,7 +4,6 @@
 export type { Static, TSchema } from "typebox";
 export {
   type Alert,
-  type AlertFacts,
   type AlertSinkSpec,
   type AttributeAlert,
   type DroppedAlert,
@@ -12,8 +11,11 @@ export {
   type FencingAlert,
   type NodeAlert,
   type NotDelivered,
+  type NoticeSinkSpec,
   type ResourceAlert,
+  type SinkSpec,
 } from "./alert.ts";
+export type { AlertFacts } from "./alert-facts.ts";
 export { type ArbiterSpec, defineArbiter, type RegisterContent, type RegisterReplacement } from "./arbiter.ts";
 export type {
   Attributes,

@@ -1,7 +1,7 @@
 // What a sink's `notify` receives. An alert (alert.ts) reports an event. A notice reports a state: that a problem has
 // begun or ended, or that the cluster is alive.
 
-import type { AlertFacts } from "./alert.ts";
+import type { AlertFacts } from "./alert-facts.ts";
 
 /** A problem that makes `systole status --check` other than OK, and is not planned work. */
 export interface ProblemNotice extends Omit<AlertFacts, "planned"> {
@@ -35,4 +35,5 @@ export interface Heartbeat extends Omit<AlertFacts, "planned"> {
   readonly intervalMs: number;
 }
 
+/** Any notice. */
 export type Notice = ProblemNotice | Heartbeat;

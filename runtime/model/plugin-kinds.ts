@@ -56,8 +56,9 @@ export const KINDS = {
     folder: "alerts",
     prefixes: [PREFIX],
     call: "alert",
-    required: ["deliver"],
-    optional: [],
+    // A sink needs at least one of the two.
+    required: [],
+    optional: ["deliver", "notify"],
     groups: {},
     placeholders: ["node", "resource", "recipient"],
     usedBy: ({ name, attributes }) => (name === "alert" ? ownName(attributes["path"]) : undefined),

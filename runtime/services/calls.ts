@@ -123,8 +123,8 @@ export interface SinkAbilities {
 }
 
 export type AlertOutcome =
-  /** `abilities` answers the check of a plugin. */
-  | { readonly outcome: "done"; readonly abilities?: SinkAbilities }
+  /** `abilities` answers the check of a plugin. `isUnconfirmed`: it was sent by a protocol without acknowledgements. */
+  | { readonly outcome: "done"; readonly abilities?: SinkAbilities; readonly isUnconfirmed?: true }
   /** A retry is useless: the plugin is missing, misconfigured, or says so. */
   | { readonly outcome: "refused"; readonly reason: string }
   /** The endpoint is gone until the recipient's configuration changes. */

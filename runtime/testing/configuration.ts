@@ -1,6 +1,7 @@
 // Builds the CIB for the services of a test cluster.
 
 import { type Element, element } from "../kernel/cib/element.ts";
+import { PROBLEMS } from "../model/edits/alert-kinds.ts";
 import type { ClusterSetup, Service } from "./types.ts";
 
 /** Id of the fence device. */
@@ -89,9 +90,11 @@ function constraintsOf(id: string, service: Service, resources: Readonly<Record<
 }
 
 function alertsOf(alerts: NonNullable<ClusterSetup["alerts"]>): Element[] {
-  const list = Object.entries(alerts).map(([id, { sink }]) =>
-    element("alert", { id, path: `systole:${sink.spec.name}` }),
-  );
+  const list = Object.entries(alerts).map(([id, { sink, problems }]) => {
+    const flag = element("nvpair", { id: `${id}-${PROBLEMS}`, name: PROBLEMS, value: "true" });
+    const meta = problems ? [element("meta_attributes", { id: `${id}-meta_attributes` }, [flag])] : [];
+    return element("alert", { id, path: `systole:${sink.spec.name}` }, meta);
+  });
   return list.length === 0 ? [] : [element("alerts", {}, list)];
 }
 

@@ -3,12 +3,12 @@
 
 import type { Configuration } from "systole/config";
 import type {
-  AlertSinkSpec,
   AnyResourceAgentSpec,
   ArbiterSpec,
   FenceDeviceSpec,
   Plugin,
   ResourceReport,
+  SinkSpec,
   UnknownState,
 } from "../../sdk/mod.ts";
 import type { FakeWorld, TruthfulService, TruthfulWorld } from "../../sdk/testing/mod.ts";
@@ -42,7 +42,9 @@ export interface Fencing {
 
 /** An alert sink under test. */
 export interface Recipient {
-  readonly sink: Plugin<"alert", AlertSinkSpec>;
+  readonly sink: Plugin<"alert", SinkSpec>;
+  /** Sends problems to `notify` instead of events to `deliver`, as `systole alert add --problems`. */
+  readonly problems?: boolean;
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates the fake server that receives the alerts. All nodes reach it. */
   readonly world: () => FakeWorld;

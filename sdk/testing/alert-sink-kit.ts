@@ -2,13 +2,14 @@
 
 import type {
   Alert,
-  AlertSinkSpec,
   AttributeAlert,
   DroppedAlert,
   FencingAlert,
   NodeAlert,
   ResourceAlert,
+  SinkSpec,
 } from "../alert.ts";
+import type { Heartbeat, Notice, ProblemNotice } from "../notice.ts";
 import type { Plugin } from "../plugin.ts";
 import { sinkChecks } from "./conformance/alert/scenarios.ts";
 import { checkDefinition } from "./conformance/definition.ts";
@@ -28,6 +29,8 @@ export interface AlertSinkSetup extends KitSetup {
   readonly recipient?: string;
   /** Further alerts to deliver, for a sink that ignores all examples. */
   readonly alerts?: readonly Alert[];
+  /** Further notices to send, for a sink that ignores all examples. */
+  readonly notices?: readonly Notice[];
   /** Creates a fake world in which the recipient accepts alerts. Called for each rule. */
   readonly world: () => FakeWorld;
 }
@@ -41,9 +44,18 @@ export interface ExampleAlerts {
   readonly dropped: DroppedAlert;
 }
 
-/** Returns realistic alerts for tests. */
-export function exampleAlerts(recipient?: string): ExampleAlerts {
-  const facts = (sequence: number, text: string) => ({
+/** The notices about one problem, in their order, and a heartbeat. */
+export interface ExampleNotices {
+  /** A warning. */
+  readonly opened: ProblemNotice;
+  /** The same problem, which has become critical. */
+  readonly raised: ProblemNotice;
+  readonly resolved: ProblemNotice;
+  readonly heartbeat: Heartbeat;
+}
+
+function factsFor(recipient: string | undefined) {
+  return (sequence: number, text: string) => ({
     deliveryId: `00000000-0000-4000-8000-000000000000-${sequence}-ops`,
     sequence,
     epochMs: Date.UTC(2026, 0, 4, 15, 7, 9, sequence),
@@ -53,7 +65,35 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
     ...(recipient === undefined ? {} : { recipient }),
     text,
   });
+}
 
+/** Returns realistic notices for tests. */
+export function exampleNotices(recipient?: string): ExampleNotices {
+  const facts = factsFor(recipient);
+  const sinceEpochMs = Date.UTC(2026, 0, 4, 15, 7, 0);
+  const problem = { kind: "problem", key: "resource/web", resource: "web", sinceEpochMs } as const;
+  const down = { ...problem, severity: "critical", code: "resource-stopped", title: "web is down" } as const;
+
+  return {
+    opened: {
+      ...facts(6, "web has failed on node1: it is not running"),
+      ...problem,
+      state: "open",
+      severity: "warning",
+      code: "resource-failed",
+      title: "web has failed",
+      node: "node1",
+      command: "systole resource cleanup web",
+    },
+    raised: { ...facts(7, "web is down: no node can run it"), ...down, state: "open" },
+    resolved: { ...facts(8, "Resolved: web is down"), ...down, state: "resolved" },
+    heartbeat: { ...facts(9, "The cluster is alive"), kind: "heartbeat", intervalMs: 60_000 },
+  };
+}
+
+/** Returns realistic alerts for tests. */
+export function exampleAlerts(recipient?: string): ExampleAlerts {
+  const facts = factsFor(recipient);
   return {
     node: {
       ...facts(1, "node2 is a member of the cluster"),
@@ -119,34 +159,37 @@ function oppositesOf({ node, fencing, resource }: ExampleAlerts): Alert[] {
 
 /** Runs the conformance scenarios of an alert sink and returns the report. */
 export async function conformAlertSink(
-  sink: Plugin<"alert", AlertSinkSpec>,
+  sink: Plugin<"alert", SinkSpec>,
   setup: AlertSinkSetup,
 ): Promise<ConformanceReport> {
-  const loaded = await loadAsNode(sink, sink.spec.deliver);
+  const loaded = await loadAsNode(sink, sink.spec.deliver ?? sink.spec.notify);
   const { spec } = loaded.plugin;
-  const { deliver } = spec;
+  const { deliver, notify } = spec;
+  const functions = notify === undefined ? { deliver } : { ...(deliver && { deliver }), notify };
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
+  const notices = exampleNotices(setup.recipient);
+  const reminders: Notice[] = spec.reminders ? [{ ...notices.raised, isReminder: true }] : [];
   const enter = () => new Harness(spec, setup.world(), params, undefined, { recipient: setup.recipient });
 
   return await runChecks(
     `alert sink ${spec.name}`,
     SINK_RULES,
     [
-      ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", functions)],
       ...loaded.checks,
-      ...sinkChecks({ spec, enter }, [
-        ...Object.values<Alert>({ ...alerts }),
-        ...oppositesOf(alerts),
-        ...(setup.alerts ?? []),
-      ]),
+      ...sinkChecks(
+        { spec, enter },
+        [...Object.values<Alert>({ ...alerts }), ...oppositesOf(alerts), ...(setup.alerts ?? [])],
+        [...Object.values<Notice>({ ...notices }), ...reminders, ...(setup.notices ?? [])],
+      ),
     ],
     setup,
   );
 }
 
 /** Registers one test per conformance rule of an alert sink. */
-export function testAlertSink(sink: Plugin<"alert", AlertSinkSpec>, setup: AlertSinkSetup): void {
+export function testAlertSink(sink: Plugin<"alert", SinkSpec>, setup: AlertSinkSetup): void {
   registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, (overrides) =>
     conformAlertSink(sink, { ...setup, ...overrides }),
   );

@@ -5,7 +5,9 @@ export {
   type AlertSinkSetup,
   conformAlertSink,
   type ExampleAlerts,
+  type ExampleNotices,
   exampleAlerts,
+  exampleNotices,
   testAlertSink,
 } from "./alert-sink-kit.ts";
 export { type ArbiterSetup, conformArbiter, testArbiter } from "./arbiter-kit.ts";

@@ -118,7 +118,7 @@ test("the copy of Systole in a project can fork too, and reports the limits of t
 test("a wrong original, kind or name is refused with the remedy, and nothing is written", async () => {
   const refusals = [
     ["resource-agent", "refused", "ngnix", "not-found", /"nginx"/],
-    ["alert", "refused", "../agents/nginx", "not-found", /syslog, webhook/],
+    ["alert", "refused", "../agents/nginx", "not-found", /alertmanager, syslog, webhook/],
     ["resource-agent", "refused", "ipmi", "request-invalid", /new fence-device refused --from systole:ipmi/],
     ["cluster", "refused", "nothing", "request-invalid", /--from/],
     ["resource-agent", "haproxy", "nginx", "request-invalid", /my-haproxy/],

@@ -32,6 +32,7 @@ import scriptCheck from "../../plugins/agents/script-check.ts";
 import scriptNotify from "../../plugins/agents/script-notify.ts";
 import stateful from "../../plugins/agents/stateful.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
+import alertmanager from "../../plugins/alerts/alertmanager.ts";
 import syslog from "../../plugins/alerts/syslog.ts";
 import webhook from "../../plugins/alerts/webhook.ts";
 import httpRegister from "../../plugins/arbiters/http-register.ts";
@@ -327,6 +328,14 @@ testAlertSink(webhook, {
 testAlertSink(webhook, {
   recipient: HOOK,
   world: () => createFakeWorld({ urls: { [HOOK]: () => ({}) } }),
+});
+
+const ALERTMANAGER = "https://alerts.example.net";
+
+testAlertSink(alertmanager, {
+  recipient: ALERTMANAGER,
+  parameters: { username: "systole", password: "made-up" },
+  world: () => createFakeWorld({ origins: { [ALERTMANAGER]: () => ({ text: "[]" }) } }),
 });
 
 const LOGS = { address: "192.0.2.9", port: 601 };

@@ -160,6 +160,12 @@ export const ORIGINALS: Readonly<Record<PluginKind, Readonly<Record<string, Orig
   },
 
   alert: {
+    alertmanager: {
+      setup: [
+        'parameters: { url: "https://alerts.example.net" }',
+        `world: () => createFakeWorld({ origins: { "https://alerts.example.net": () => ({ text: "[]" }) } })`,
+      ],
+    },
     syslog: {
       setup: [
         'parameters: { address: "192.0.2.9", port: 601 }',

@@ -1,4 +1,4 @@
-// Delivers an alert to a plugin or a program, or checks that it could. Queues, backoff and dropping are in
+// Delivers an alert or a notice to a plugin or a program, or checks that it could. Queues, backoff and dropping are in
 // runtime/services/alerts/.
 
 import * as Type from "typebox";
@@ -13,6 +13,7 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { abilitiesOf, takesNoEvents, takesNoNotices } from "../catalogue/sink-abilities.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
@@ -85,21 +86,27 @@ export class AlertCalls {
     };
   }
 
-  async #deliver({ sink, alert, timeoutMs }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
+  async #deliver({ sink, verb, alert, notice, timeoutMs }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
     const endsMs = performance.now() + timeoutMs;
     const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), signal);
     const instance = await this.#instance(sink, manifest);
-    // A call without an alert only checks that the plugin loads, and accepts its parameters.
-    if (alert === undefined) return { outcome: "done" };
+    const abilities = abilitiesOf(manifest);
+    // A check only shows that the plugin loads, and accepts its parameters.
+    if (verb === "check") return { outcome: "done", abilities };
+    if (verb === "notify" && !abilities.notices) return { outcome: "refused", reason: takesNoNotices(sink.path) };
+    if (verb === "deliver" && !abilities.events) return { outcome: "refused", reason: takesNoEvents(sink.path) };
+
     try {
-      const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(signal, endsMs));
-      return notDelivered(response, instance) ?? { outcome: "done" };
+      const response = await pluginProcess.call(verb, [alert ?? notice], 1, instance.caller(signal, endsMs));
+      return notDelivered(response, instance) ?? { outcome: "done", ...given({ isUnconfirmed: manifest.unconfirmed }) };
     } catch (error) {
       return failure(error, instance);
     }
   }
 
-  async #run({ sink, alert }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
+  async #run({ sink, verb, alert }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
+    if (verb === "notify") return { outcome: "refused", reason: takesNoNotices(sink.path) };
+
     const { childEnvironment, readSecret } = this.#deps;
     const { given: parameters, secrets } = await resolveSecrets(sink.parameters, sink.id, sink.id, readSecret);
     try {

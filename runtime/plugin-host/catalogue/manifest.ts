@@ -41,6 +41,9 @@ export interface Manifest extends AgentTraits {
   /** Paths of its functions, `monitor` or `promotion.promote`, sorted. */
   readonly functions: readonly string[];
   readonly device?: DeviceTraits;
+  /** What an alert sink declares (sdk/alert.ts). */
+  readonly reminders?: true;
+  readonly unconfirmed?: true;
   readonly traits?: Traits;
   readonly unsafe?: readonly DeclaredSetting[];
   /** A message for each member of its definition that has no effect. Absent if there are none. */
@@ -80,6 +83,7 @@ function functionProblem(
 ): string | undefined {
   const { required, optional, groups } = KINDS[kind];
   for (const name of required) if (!functions.has(name)) return `${name} must be a function`;
+  if (kind === "alert" && !optional.some((name) => functions.has(name))) return "deliver or notify must be a function";
   for (const name of optional) {
     if (spec[name] !== undefined && !functions.has(name)) return `${name} must be a function`;
   }
@@ -234,6 +238,8 @@ function readDefinition(kind: PluginKind, spec: unknown, functions: Set<string>)
     ...given({
       unsafe: readUnsafeSettings(spec["unsafe"], contract.parameters, kind === "alert" ? ["recipient"] : []),
     }),
+    ...(kind === "alert" && spec["reminders"] === true && { reminders: true }),
+    ...(kind === "alert" && spec["unconfirmed"] === true && { unconfirmed: true }),
     ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
     ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
   };

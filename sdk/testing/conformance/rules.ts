@@ -393,17 +393,17 @@ export const DEVICE_RULES = {
 export const SINK_RULES = {
   ...DEFINITION_RULES,
   "takes-every-kind": {
-    law: "`deliver` must accept alerts of every kind.",
+    law: "`deliver` must accept alerts of every kind, and `notify` notices of every kind.",
     why: "The cluster sends all of them. A sink may ignore those that it does not need.",
     faultless: true,
   },
   "takes-it-again": {
-    law: "`deliver` must succeed when the same alert comes a second time.",
+    law: "`deliver` and `notify` must succeed when the same message comes a second time.",
     why: "The cluster repeats a call when it does not know how the last one ended.",
     unreached: "the sink has ignored every alert; give `alerts` that it sends in the setup",
   },
   "undelivered-is-no-success": {
-    law: "`deliver` must fail when the recipient cannot be reached or refuses.",
+    law: "`deliver` and `notify` must fail when the recipient cannot be reached or refuses.",
     why: "The cluster would not retry, and the alert would be lost.",
     unreached: "the sink has ignored every alert; give `alerts` that it sends in the setup",
   },

@@ -192,6 +192,19 @@ test("a sink may ignore alerts, and is judged by those that it sends", async () 
     assert.deepEqual([verdictOf(some, rule)?.is, verdictOf(none, rule)?.is], ["kept", "unchecked"], rule);
 });
 
+test("notify is held to the rules of deliver, with or without it", async () => {
+  const world = () => createFakeWorld({ origins: { [ORIGIN]: () => ({}) } });
+  const careful = ({ text }: { text: string }, ctx: Ctx) => post(ctx, text);
+  const careless = (message: { text: string }, ctx: Ctx) => careful(message, ctx).catch(() => undefined);
+
+  for (const [sink, verdict] of [
+    [defineAlertSink({ ...BASE, notify: careful }), "kept"],
+    [defineAlertSink({ ...BASE, notify: careless }), "broken"],
+    [defineAlertSink({ ...BASE, deliver: careful, notify: careless }), "broken"],
+  ] as const)
+    assert.equal(verdictOf(await conformAlertSink(sink, { world }), "undelivered-is-no-success")?.is, verdict);
+});
+
 test("a sink must not lose an alert after its login, or skip its retry", async () => {
   const careless = await conformSink(async ({ text }, ctx) => {
     await post(ctx, "login");

@@ -21,7 +21,8 @@ import { after, before, test } from "node:test";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/types.ts";
 import type { AlertCall, AlertOutcome } from "../../../../runtime/services/calls.ts";
-import { exampleAlerts } from "../../../../sdk/testing/mod.ts";
+import type { Notice } from "../../../../sdk/mod.ts";
+import { exampleAlerts, exampleNotices } from "../../../../sdk/testing/mod.ts";
 
 const MISBEHAVING = `import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
 export default defineAlertSink({
@@ -40,6 +41,12 @@ export default defineAlertSink({
   },
 });`;
 
+const PAGER = `import { defineAlertSink, Type } from "systole/sdk";
+export default defineAlertSink({
+  name: "pager", summary: "Takes only notices", parameters: Type.Object({}), reminders: true,
+  async notify(notice) { if (notice.kind === "problem") return { gone: true, reason: notice.key }; },
+});`;
+
 const directory = mkdtempSync(join(tmpdir(), "systole-alerts-"));
 const programs = join(directory, "programs");
 const events: PluginEvent[] = [];
@@ -54,6 +61,7 @@ before(async () => {
   chmodSync(directory, 0o755);
   mkdirSync(programs, { mode: 0o755 });
   writeFileSync(join(directory, "wicked.ts"), MISBEHAVING);
+  writeFileSync(join(directory, "pager.ts"), PAGER);
   server = createServer((request, response) => {
     let body = "";
     request.setEncoding("utf8").on("data", (text: string) => {
@@ -72,7 +80,7 @@ before(async () => {
   host = createPluginHost({
     nodeName: "n1",
     stateDirectory: join(directory, "state"),
-    plugins: ["./wicked.ts"],
+    plugins: ["./wicked.ts", "./pager.ts"],
     pluginsBase: directory,
     childEnvironment: { SYSTOLE_POWER_DOMAIN: "test/n1" },
     sandbox: { requireSandbox: true },
@@ -179,8 +187,27 @@ for (const [what, given, reason] of REFUSED) {
 }
 
 test("a check delivers nothing", async () => {
-  assert.deepEqual(await wicked("post", { recipient: url, check: true }), { outcome: "done" });
+  const abilities = { events: true, notices: false, reminders: false };
+  assert.deepEqual(await wicked("post", { recipient: url, check: true }), { outcome: "done", abilities });
   assert.deepEqual(posted, []);
+});
+
+test("a notice goes only to a plugin with notify, and an alert only to one with deliver", async () => {
+  const { opened, heartbeat } = exampleNotices();
+  const notify = (path: string, notice: Notice, parameters = {}) => {
+    nextId += 1;
+    const sink = { id: "ops", path, parameters };
+    return host.call("alert", { id: nextId, sink, timeoutMs: 120_000, verb: "notify", notice });
+  };
+
+  const abilities = { events: false, notices: true, reminders: true };
+  assert.deepEqual(await call({ path: "systole:pager", check: true }), { outcome: "done", abilities });
+  assert.deepEqual(await notify("systole:pager", heartbeat), { outcome: "done" });
+  assert.deepEqual(await notify("systole:pager", opened), { outcome: "gone", reason: "resource/web" });
+
+  assert.equal((await call({ path: "systole:pager" })).outcome, "refused");
+  assert.equal((await notify("systole:wicked", opened, { does: "nothing" })).outcome, "refused");
+  assert.equal((await notify(program("events.sh", "true"), opened)).outcome, "refused");
 });
 
 test("syslog reaches a real server over TCP and UDP, and detects a missing TCP server", async () => {
