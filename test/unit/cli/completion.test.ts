@@ -40,7 +40,11 @@ describe("completion", () => {
   });
 
   test("completes the bundled plugins of a kind for a new project", async () => {
-    assert.deepEqual(await complete("new", "alert", "mine", "--from", ""), ["systole:syslog", "systole:webhook"]);
+    assert.deepEqual(await complete("new", "alert", "mine", "--from", ""), [
+      "systole:alertmanager",
+      "systole:syslog",
+      "systole:webhook",
+    ]);
     assert.deepEqual(await completeLine("systole new fence-device mine --from systole:red"), ["redfish"]);
   });
 
