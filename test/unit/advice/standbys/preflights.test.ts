@@ -276,6 +276,7 @@ test("a problem is unknown only if an absent dependency could be its cause", asy
     [primitive("first", "anything"), lacks("interface"), "unknown"],
     [primitive("first", "anything"), lacks("file", "/usr/sbin/app"), "not-ready"],
     [primitive("first", "systemd-unit"), lacks("name"), "unknown"],
+    [primitive("first", "nginx"), lacks("name"), "unknown"],
     [primitive("first", "anything"), lacks("name"), "unknown"],
     [address, lacks("name"), "not-ready"],
     [mount, lacks("name"), "not-ready"],
