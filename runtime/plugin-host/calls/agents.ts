@@ -25,7 +25,7 @@ import type { CallPlan } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { followMovedSecrets } from "./moved-secrets.ts";
-import { isNodeBroken, monitorThroughShortage } from "./obstacles.ts";
+import { endThroughShortage, isNodeBroken, monitorThroughShortage } from "./obstacles.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { SecretValues, type Values } from "./secret-values.ts";
 import { openStartRecords } from "./started.ts";
@@ -175,6 +175,7 @@ export class AgentCalls {
   #attempt(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
     const { verb, resource } = invocation.call;
     const run = () => this.#invoke(invocation, values, signal, endsMs);
+    if ((verb === "stop" || verb === "demote") && this.mayRun(resource.id)) return endThroughShortage(run);
     if (verb !== "monitor") return run();
 
     const wasPromoted = this.#records.of(resource.id)?.state === "promoted";

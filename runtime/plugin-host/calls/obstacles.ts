@@ -9,7 +9,7 @@ import { runTool } from "../../os/programs/run.ts";
 import { noteFailedCall, observeShortages } from "../../os/shortages.ts";
 import { exitStatusOf } from "../../services/executor/ocf.ts";
 import type { Attempt } from "../../services/start-records/invocation.ts";
-import { readingOf, withOutcome } from "../../services/start-records/readings.ts";
+import { hasSucceeded, readingOf, withOutcome } from "../../services/start-records/readings.ts";
 import { failureOutcome } from "./plugin-agents.ts";
 
 /** The system's codes for disk errors, and for a file system that hangs. */
@@ -67,6 +67,16 @@ export async function monitorThroughShortage(monitoring: Monitoring): Promise<At
   if (reason === undefined || (await isSeenDead(monitoring))) return attempt;
   const unknown = withOutcome(attempt, { outcome: "unknown", reason, isAnswer: true });
   return { ...unknown, report: unknownReport(reason), obstacle: "shortage" };
+}
+
+/**
+ * Runs a stop or a demotion. If it fails during a shortage, it counts as not having reached the agent, and so is repeated
+ * until its timeout. Otherwise one refused fork would get the node fenced.
+ */
+export async function endThroughShortage(run: () => Promise<Attempt>): Promise<Attempt> {
+  const shortage = observeShortages();
+  const attempt = await run();
+  return hasSucceeded(attempt) || shortage() === undefined ? attempt : { ...attempt, obstacle: "shortage" };
 }
 
 function findsLastRole({ outcome, obstacle }: Attempt, wasPromoted: boolean): boolean {

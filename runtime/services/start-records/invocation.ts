@@ -61,7 +61,7 @@ export interface Invocation {
 
 /**
  * Why the agent could not be called, and what the host knows without it: that the node is broken, that the service has
- * died, or neither ("agent"). "shortage": a monitor has lacked tasks, memory or descriptors, and so cannot tell.
+ * died, or neither ("agent"). "shortage": the call has lacked tasks, memory or descriptors.
  */
 export type Obstacle = "agent" | "broken-node" | "dead-service" | "shortage";
 
