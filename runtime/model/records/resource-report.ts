@@ -16,8 +16,9 @@ export const VETOES_ATTRIBUTE = "systole-vetoes";
  * - `wrong-secret`: that is because a secret has changed, and its new value does not work.
  * - `failed-reload`: its last reload has failed.
  * - `uncallable`: its agent cannot be called, so it is not monitored.
+ * - `failed-job`: it is a timer, and its job has failed.
  */
-export const DEGRADATION_CAUSES = ["unstartable", "wrong-secret", "failed-reload", "uncallable"] as const;
+export const DEGRADATION_CAUSES = ["unstartable", "wrong-secret", "failed-reload", "uncallable", "failed-job"] as const;
 export type DegradationCause = (typeof DEGRADATION_CAUSES)[number];
 
 export interface Report {
@@ -42,6 +43,7 @@ export const CAUSE_TEXTS: Readonly<Record<DegradationCause, string>> = {
   "wrong-secret": "its agent finds it only with the former value of",
   "failed-reload": "Reload failed, and the service keeps running",
   uncallable: DOUBT_TEXTS.uncallable,
+  "failed-job": ".service has not succeeded since",
 };
 
 export function isDegradedBy(report: Pick<Report, "degraded" | "degradedBy">, cause: DegradationCause): boolean {
@@ -57,7 +59,8 @@ export function withDegradation(report: Report | undefined, text: string, ...cau
 
 /** Adds the cause that an agent has stated in words. */
 export function withStatedCause(report: Report): Report {
-  return report.degraded?.includes(UNSTARTABLE) ? { ...report, degradedBy: ["unstartable"] } : report;
+  const stated = (["unstartable", "failed-job"] as const).filter((one) => report.degraded?.includes(CAUSE_TEXTS[one]));
+  return stated.length > 0 ? { ...report, degradedBy: stated } : report;
 }
 
 /** The name of the attribute with a resource's report. The instances of a clone share one name. */

@@ -79,10 +79,10 @@ export class Degradations {
       const report = reportOf(resource);
       if (report.unavailable !== undefined) return work.expectsOutage(resource, epochMs);
 
-      // Planned work never explains a refused write, an agent that cannot be called, or a monitor that cannot tell the
-      // state (`assumed`).
+      // Planned work never explains a refused write, an agent that cannot be called, a monitor that cannot tell the
+      // state (`assumed`), or the failed job of a timer.
       if (report.degraded !== reasons.get(baseId(resource)) || isDegradedBy(report, "uncallable")) return false;
-      if (report.assumed) return false;
+      if (report.assumed || isDegradedBy(report, "failed-job")) return false;
       return work.expectsDegradation({ resource, promoted, node: state.attributes["uname"] ?? "" }, epochMs);
     };
 

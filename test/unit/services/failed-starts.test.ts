@@ -356,8 +356,7 @@ for (const [name, code, logged] of [
     const known = site.events.length;
     site.run(20 * MINUTE_MS);
     assert.ok(site.failedCalls.length > 5);
-    const operations = site.events.slice(known).filter(({ kind }) => kind === "operation");
-    assert.deepEqual([...new Set(operations.map((event) => event.code))], logged);
+    assert.deepEqual([...new Set(site.events.slice(known).map((event) => event.code))], logged);
 
     site.repair(6 * MINUTE_MS);
     assert.deepEqual([countOf("promote-failed"), countOf("promote-done")], [1, 1]);

@@ -6,7 +6,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
-import { isRetrying } from "../../../model/records/retries.ts";
+import { isRetrying, isRetryingPromotion } from "../../../model/records/retries.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import type { Guarded } from "../../observers.ts";
 import { admittedNodes } from "../../roster/admission.ts";
@@ -459,13 +459,14 @@ function disturbingActions({ synapses }: TransitionGraph, context: ControllerCon
     .filter((action) => action.kind !== "pseudo" && DISTURBING.has(action.operation) && !isOfRetry(action, context));
 }
 
-/** Whether a transition serves a retry and disturbs nothing. It is not logged, because retries may go on for days. */
+/** Whether a transition serves a retry and disturbs nothing else. It is not logged: retries may go on for days. */
 function isMereRetry(graph: TransitionGraph, context: ControllerContext): boolean {
-  return (
-    graph.synapses.some(({ action }) => isOfRetry(action, context)) && disturbingActions(graph, context).length === 0
-  );
+  const isOfIt = (action: GraphAction) => isOfRetry(action, context);
+  return graph.synapses.some(({ action }) => isOfIt(action)) && disturbingActions(graph, context).every(isOfIt);
 }
 
-function isOfRetry({ node, primitive }: GraphAction, { writer }: ControllerContext): boolean {
-  return isRetrying(writer.working, node, primitive?.id);
+function isOfRetry({ node, primitive }: GraphAction, { writer, epochMs }: ControllerContext): boolean {
+  if (node === undefined || primitive === undefined) return false;
+  const cib = writer.working;
+  return isRetrying(cib, node, primitive.id) || isRetryingPromotion(cib, node, primitive.id, epochMs, false);
 }

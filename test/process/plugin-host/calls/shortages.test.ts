@@ -30,7 +30,7 @@ export default defineResourceAgent({
     }
   },
   async start({ daemon, fs, params }) { await fs.writeText(params.file, String((await daemon.start("sleep", ["600"])).pid)); },
-  async stop({ daemon }) { await daemon.stop(); },
+  async stop({ daemon, run }) { await run("true", []); await daemon.stop(); },
   promotion: { async promote() {}, async demote() {} },
 });`;
 
@@ -73,6 +73,7 @@ function openSite(t: TestContext, provider: "systole" | "lab", reaction = "") {
     const request = { id: 1, resource, verb, parameters, meta: {}, timeoutMs, intervalMs: 0 };
     let outcome = await host.call("resource-agent", request);
     while ("isStarting" in outcome) outcome = await host.call("resource-agent", request);
+    if ("doubt" in outcome && verb === "stop") return outcome.doubt;
     return isUnknownAnswer(outcome) ? `cannot tell, was ${outcome.lastState}` : readingOf(outcome);
   };
   return { at, call };
@@ -109,6 +110,15 @@ for (const reaction of ["throw", "failed", "stopped", "running", "hang"]) {
     assert.equal(await call("monitor", reaction === "hang" ? 5_000 : undefined), "cannot tell, was promoted");
   });
 }
+
+test("a stop whose program cannot start is to be repeated only in a shortage", async (t) => {
+  const { call } = openSite(t, "systole", "failed");
+  await call("start");
+  refuseStarts("EAGAIN");
+  assert.equal(await call("stop"), "uncallable");
+  refuseStarts("E2BIG");
+  assert.notEqual(await call("stop"), "uncallable");
+});
 
 test("a monitor fails if its program cannot start for another reason, or if its daemon has ended", async (t) => {
   const { at, call } = openSite(t, "systole", "failed");

@@ -12,7 +12,12 @@ import { watchSlowOperations } from "../../../../runtime/advice/history/recorder
 import { Witness } from "../../../../runtime/advice/history/witness/witness.ts";
 import { PATCH_PROPERTY, type PatchTurn } from "../../../../runtime/model/records/patch-turn.ts";
 import { PLANNED_PREFIX, SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
-import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
+import {
+  type Report,
+  reportAttribute,
+  reportText,
+  withStatedCause,
+} from "../../../../runtime/model/records/resource-report.ts";
 import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
 import { CATCH_UP_MS, INTERRUPTION_MS, SLOW_MS } from "../../../../runtime/services/alerts/planned-work.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
@@ -131,6 +136,13 @@ test("a degradation after a standby is sent as planned, and pages only if it las
 
   cluster.run(3 * CATCH_UP_MS);
   assert.deepEqual([flags(), pages()], [[true, undefined], ["n1"]]);
+});
+
+test("planned work never excuses the failed job of a timer", () => {
+  const { set, report, pages, flags } = settled();
+  set(3, "standby", "on");
+  report(withStatedCause({ degraded: "report.service has not succeeded since its run of Monday failed (exit-code)." }));
+  assert.deepEqual([flags(), pages()], [[undefined], ["n1"]]);
 });
 
 test("a failure or a lost node ends the excuse at once", () => {
