@@ -28,9 +28,21 @@ export interface FailureReport {
 /** Describes an error for the user. Undefined for an unexpected error, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CommandExit) return { code: "", message: "", exitCode: error.exitCode, details: [] };
-  if (!(error instanceof SystoleError)) return undefined;
+  return error instanceof SystoleError ? expectedReport(error) : undefined;
+}
+
+function expectedReport(error: SystoleError): FailureReport {
   const { originalCode: code, message, exitCode, details, data } = error;
   return { code, message, exitCode, details, ...given({ review: data["review"], problem: data["problem"] }) };
+}
+
+/** The members of --json that describe a failure. */
+export function reportData({ code, message, details, exitCode, review, problem }: FailureReport) {
+  return { error: { code, message, details, exitCode }, review, problem };
+}
+
+export function failureData(error: SystoleError) {
+  return reportData(expectedReport(error));
 }
 
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {

@@ -1,6 +1,9 @@
-// Builders for commands with the common flags: --json, --socket, --reason, --plan, --yes, --wait and --if-missing.
+// Builders for commands with the common flags: --json, --socket, --host, --reason, --plan, --yes, --wait and
+// --if-missing.
 
 import { Command, Option } from "commander";
+import { assert } from "../kernel/assert.ts";
+import { SystoleError } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { type AnyDefinition, Definition, harmlessCommands } from "./definition.ts";
 
@@ -16,11 +19,49 @@ export function verb(name: string, description: string, examples: readonly strin
     .epilogue(`\nExample${examples.length === 1 ? "" : "s"}:\n${examples.map((each) => `  ${each}`).join("\n")}`);
 }
 
-/** A command that talks to a running node. */
-export function nodeVerb(name: string, description: string, examples: readonly string[]): Definition {
+/** A command that talks to the node of this machine, and to no other. */
+export function localVerb(name: string, description: string, examples: readonly string[]): Definition {
   return verb(name, description, examples).addOption(
     new Option("--socket <path>", `control socket of the node (or SYSTOLE_SOCKET; default ${DEFAULT_SOCKET})`),
   );
+}
+
+const HOST = "--host <host>";
+
+/** A command that talks to a running node. It must not take this machine's files or programs for those of the node. */
+export function nodeVerb(name: string, description: string, examples: readonly string[]): Definition {
+  return localVerb(name, description, examples).option(HOST, "use the node of that machine, through ssh", onlyHost);
+}
+
+function onlyHost(host: string, previous: string | undefined): string {
+  if (previous === undefined) return host;
+  const text = 'This command takes one --host. Only "status", "config plan" and "config apply" take several.';
+  throw new SystoleError("usage", text);
+}
+
+/** Lets a `nodeVerb` take --host more than once. Its handler then gets `hosts`. */
+export function withSeveralHosts(command: Command): void {
+  const hosts: string[] = [];
+  const option = command.options.find(({ flags }) => flags === HOST);
+  assert(option !== undefined, "the command has --host");
+  option.description += "; repeat it for several sites";
+  option.argParser((host) => {
+    hosts.push(host);
+    if (hosts.length > 1) command.setOptionValue("hosts", hosts);
+    return host;
+  });
+}
+
+/** Makes a command without --host explain that. A group of subcommands, which has no --json, is left as it is. */
+export function refuseHost(command: Command): void {
+  const has = (flag: string) => command.options.some(({ long }) => long === flag);
+  if (has("--host") || !has("--json")) return;
+
+  const refuse = (host: string): never => {
+    const text = `This command works on the machine where it runs, so it takes no --host. Nothing was done. Log in to ${host}, and run it there.`;
+    throw new SystoleError("usage", text);
+  };
+  command.addOption(new Option(HOST).hideHelp().argParser(refuse));
 }
 
 /** A command that only reads from a running node. */
@@ -33,7 +74,11 @@ export function readVerb(name: string, description: string, examples: readonly s
  * needs it, and that node's refusal names the flag.
  */
 export function changeVerb(name: string, description: string, examples: readonly string[]): Definition {
-  return nodeVerb(name, description, examples)
+  return nodeVerb(name, description, examples).configure(withChangeFlags);
+}
+
+export function withChangeFlags(command: Command): void {
+  command
     .option("--reason <text>", "the reason, recorded in systole cib history")
     .addOption(new Option("--accept-loss").hideHelp());
 }

@@ -7,9 +7,9 @@ import { EXIT } from "../os/errors.ts";
 import { buildVersion } from "../os/version.ts";
 import { aliasHelp, withoutAlias } from "./aliases.ts";
 import { type AnyDefinition, commandAt, Definition, withMembers } from "./definition.ts";
-import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
+import { exitCodesText, type FailureReport, reportData, reportOf } from "./failure.ts";
 import type { CliIo } from "./io.ts";
-import { acceptCommonFlags, offerForce } from "./options.ts";
+import { acceptCommonFlags, offerForce, refuseHost } from "./options.ts";
 
 const MAX_HELP_WIDTH = 110;
 
@@ -66,6 +66,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["key", async () => (await import("./commands/files.ts")).keyCommand],
     ["backup restore", async () => (await import("./commands/files.ts")).backupCommands],
     ["node", async () => (await import("./commands/files.ts")).nodeCommand],
+    ["relay", async () => (await import("./commands/relay/command.ts")).relayCommand],
     ["upgrade", async () => (await import("./commands/upgrade/command.ts")).upgradeCommand],
     ["arbiter", async () => (await import("./commands/arbiter/command.ts")).arbiterCommand],
   ],
@@ -163,6 +164,7 @@ function prepare(command: Command, io: CliIo): Command {
   for (const each of withMembers(command)) {
     each.configureHelp({ helpWidth, sortSubcommands: false, showGlobalOptions: false });
     acceptCommonFlags(each);
+    refuseHost(each);
     each.exitOverride();
     each.configureOutput({ writeOut: io.out, writeErr: () => {}, getOutHasColors: () => false });
   }
@@ -196,8 +198,8 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
 }
 
 function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
-  const { code, message, details, exitCode, review, problem } = report;
+  const { message, details } = report;
   if (message === "") return;
-  if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review, problem })}\n`);
+  if (json) io.out(`${JSON.stringify({ ok: false, ...reportData(report) })}\n`);
   else io.err(`systole: ${message}\n${asLines(details.map((detail) => `  ${detail}`))}`);
 }

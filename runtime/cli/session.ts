@@ -1,10 +1,9 @@
 // Connects a command to its node, and prints its result as text or JSON.
 
-import { connectApi } from "../client/connection.ts";
+import { type Connection, connectApi, withExitReason } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { asLines } from "../model/one-line.ts";
-import { hasCode, SystoleError } from "../os/errors.ts";
-import { readExitReason } from "../os/exit-reason.ts";
+import { SystoleError } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { callerOf } from "./caller.ts";
 import type { CliIo } from "./io.ts";
@@ -12,6 +11,14 @@ import type { CliIo } from "./io.ts";
 /** The flags of every command that talks to a node. */
 export interface SessionOptions {
   readonly socket?: string;
+  /** The machine of the node, as a destination of ssh. Default: this machine. */
+  readonly host?: string;
+  /** Each --host, for a command `withSeveralHosts`. Only set if there are several. */
+  readonly hosts?: readonly string[];
+  /** Keeps ssh from prompting, even at a terminal. */
+  readonly isUnattended?: true;
+  /** Ends a connection through ssh. */
+  readonly signal?: AbortSignal;
   readonly json?: true;
   /** Set by the --wait of `withIdleWait`. */
   readonly awaitsIdle?: boolean | undefined;
@@ -33,6 +40,20 @@ export function socketPath(io: CliIo, options: { readonly socket?: string }): st
   return options.socket ?? (io.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
 }
 
+async function connectTo(io: CliIo, options: SessionOptions): Promise<Connection> {
+  const { host, socket, signal, isUnattended } = options;
+  if (host === undefined) {
+    const path = socketPath(io, options);
+    return connectApi(path).catch((error: unknown) => {
+      throw withExitReason(path, error);
+    });
+  }
+
+  const { connectHost } = await import("../client/ssh/connect.ts");
+  const prompts = !isUnattended && (io.inIsTerminal || io.outIsTerminal);
+  return connectHost(host, { socket, signal, prompts, onMessage: prompts ? io.err : undefined });
+}
+
 /**
  * Runs `work` on a session with the node, and then closes the connection. With `awaitsIdle`, first waits until the
  * cluster has nothing left to do.
@@ -42,13 +63,7 @@ export async function withClient<T>(
   options: SessionOptions,
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
-  const path = socketPath(io, options);
-  const connection = await connectApi(path).catch((error: unknown) => {
-    // If the last node refused to start or crashed, its reason is what the user needs.
-    const reason = hasCode(error, "not-running") ? readExitReason(path) : undefined;
-    if (reason === undefined) throw error;
-    throw new SystoleError("not-running", `No node is running here. The last one ended with: ${reason}`);
-  });
+  const connection = await connectTo(io, options);
   try {
     const session = createSession(connection, callerOf(io));
     if (!options.awaitsIdle) return await work(session);

@@ -1,11 +1,14 @@
-// The client side of the control API: the `Connection` interface, and its implementation on a Unix socket.
+// The client side of the control API: the `Connection` interface, and its implementation on a byte stream,
+// which is a Unix socket unless it leads through ssh (ssh/connect.ts).
 
 import { type Stats, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { isRecord } from "../kernel/objects.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { tryParseJson } from "../model/values/text.ts";
-import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from "../os/errors.ts";
+import { type ErrorCode, errorText, hasCode, isErrorCode, SystoleError, systemCode } from "../os/errors.ts";
+import { readExitReason } from "../os/exit-reason.ts";
 import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
@@ -28,6 +31,8 @@ const GROUP_WRITE = 0o020;
 export interface Connection {
   /** The identity and release of the node. */
   readonly hello: Hello;
+  /** The destination of ssh, if the node is on another machine. This machine's files then say nothing about it. */
+  readonly host?: string | undefined;
   /** @throws SystoleError with the node's code and message; `no-answer` after `timeoutMs`; `connection-lost` */
   call<Method extends ApiMethod>(
     method: Method,
@@ -55,7 +60,21 @@ export async function connectApi(path: string, options: { readonly timeoutMs?: n
   return connection;
 }
 
-function openSocket(path: string, timeoutMs: number): Promise<Socket> {
+/** Like `connectApi`, on a stream that leads to the node of `host`. */
+export async function connectStream(stream: Duplex, host: string): Promise<Connection> {
+  const connection = new SocketConnection(stream, host, host);
+  connection.hello = await connection.waitForHello(DEFAULT_HELLO_TIMEOUT_MS);
+  return connection;
+}
+
+/** Adds the reason to `not-running`, if the last node has refused to start or has crashed. */
+export function withExitReason(path: string, error: unknown): unknown {
+  const reason = hasCode(error, "not-running") ? readExitReason(path) : undefined;
+  if (reason === undefined) return error;
+  return new SystoleError("not-running", `No node is running here. The last one ended with: ${reason}`);
+}
+
+export function openSocket(path: string, timeoutMs = DEFAULT_HELLO_TIMEOUT_MS): Promise<Socket> {
   return new Promise((resolve, reject) => {
     let socket: Socket;
     let retry: NodeJS.Timeout | undefined;
@@ -143,7 +162,8 @@ interface PendingRequest {
 class SocketConnection implements Connection {
   hello: Hello = { push: "hello", api: 0, version: "", cluster: "", node: "", pid: 0, startedEpochMs: 0 };
   readonly closed: Promise<string>;
-  readonly #socket: Socket;
+  readonly host: string | undefined;
+  readonly #socket: Duplex;
   readonly #path: string;
   readonly #reader = new LineReader(API_LIMITS.replyBytes);
   readonly #pending = new Map<number, PendingRequest>();
@@ -153,14 +173,18 @@ class SocketConnection implements Connection {
   #closeError: SystoleError | undefined;
   #finish: (cause: string) => void = () => {};
 
-  constructor(socket: Socket, path: string) {
+  constructor(socket: Duplex, path: string, host?: string) {
+    this.host = host;
     this.#socket = socket;
     this.#path = path;
     this.closed = new Promise((resolve) => {
       this.#finish = resolve;
     });
     socket.on("data", (bytes) => this.#receive(bytes));
-    // Any socket error means that the node is gone.
+    // Any socket error means that the node is gone. A stream through ssh reports its own failure instead.
+    socket.on("error", (error) => {
+      if (error instanceof SystoleError) this.#terminate(error.message, error.code);
+    });
     const lost = () => this.#terminate(`The node at ${path} closed the connection: it stopped or crashed.`);
     socket.on("error", lost).on("close", lost);
   }

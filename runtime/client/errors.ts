@@ -13,6 +13,11 @@ export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => un
   };
 }
 
+/** Whether the error is of an attempt to connect to this machine's node, whose files may then be used instead. */
+export function isLocalFailure(error: unknown, ...codes: readonly ErrorCode[]): error is SystoleError {
+  return hasCode(error, ...codes) && error.data["host"] === undefined;
+}
+
 /** Reports any failure of `write` as one to write `path`. */
 export function writing(path: string, write: () => void): void {
   try {

@@ -49,6 +49,7 @@ import { renameResource } from "./resources/rename.ts";
 import { describeResources } from "./resources/show.ts";
 import { updateOperations } from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
+import { connectHost } from "./ssh/connect.ts";
 import { tagOperations } from "./tags.ts";
 import { ticketOperations } from "./tickets.ts";
 import { checkUpgrade } from "./upgrade/check.ts";
@@ -93,6 +94,8 @@ export type { UpdateOptions } from "./resources/update.ts";
 export type { UpgradeFinding, UpgradeReport } from "./upgrade/types.ts";
 
 export interface ConnectOptions {
+  /** Connects to the node of that machine through the user's own `ssh`, which must log in without a prompt. */
+  readonly host?: string;
   /** The node's control socket. Default: `SYSTOLE_SOCKET`, or else the standard path. */
   readonly socket?: string;
   /** Used instead of a socket. */
@@ -103,10 +106,14 @@ export interface ConnectOptions {
 
 export type Cluster = ReturnType<typeof bindOperations>;
 
-/** @throws SystoleError `not-running`, `socket-permission`, `no-answer` or `api-version` */
-export async function connect({ socket, connection, who = thisUser() }: ConnectOptions = {}): Promise<Cluster> {
-  const path = socket ?? (process.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
-  return bindOperations(createSession(connection ?? (await connectApi(path)), who));
+/** @throws SystoleError `not-running`, `socket-permission`, `no-answer`, `api-version`, `ssh-failed` or `relay-missing` */
+export async function connect({ connection, who = thisUser(), ...target }: ConnectOptions = {}): Promise<Cluster> {
+  return bindOperations(createSession(connection ?? (await connectTo(target)), who));
+}
+
+function connectTo({ host, socket }: ConnectOptions): Promise<Connection> {
+  if (host !== undefined) return connectHost(host, { socket });
+  return connectApi(socket ?? (process.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET));
 }
 
 function bindOperations(session: Session) {

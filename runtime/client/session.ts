@@ -18,6 +18,7 @@ export function createSession(connection: Connection, who: string): Session {
   return {
     who,
     hello: connection.hello,
+    host: connection.host,
     closed: connection.closed,
     call: (method, params, options) => connection.call(method, params, options),
     subscribe: (recent, onPush, signal) => connection.subscribe(recent, onPush, signal),

@@ -171,6 +171,14 @@ export interface Configuration {
   readonly kind: "cluster";
 }
 
+/** The cluster for which a file is read. A default export that is a function gets it, and returns the configuration. */
+export interface Site {
+  /** The name of the cluster. */
+  readonly name: string;
+  /** The value of `--host`. Absent if the command runs on a node. */
+  readonly host?: string | undefined;
+}
+
 /** The caller's source position, for error messages. */
 function sourcePosition(): { readonly at?: string } {
   // Line 3 of the stack, after its heading, this function and the builder that has called it, is the user's file.

@@ -50,10 +50,12 @@ async function pack(text: string): Promise<ConfigurationResult> {
 
 export default async function readConfiguration(
   load: () => Promise<{ readonly default?: unknown }>,
+  site: object,
 ): Promise<ConfigurationResult> {
   removeNondeterminism();
   try {
-    const text = JSON.stringify((await load()).default) ?? "null";
+    const exported = (await load()).default;
+    const text = JSON.stringify(typeof exported === "function" ? exported(site) : exported) ?? "null";
     return text.length > MAX_PLAIN_CHARACTERS ? await pack(text) : { text };
   } catch (error) {
     if (!(error instanceof Error)) return { problem: String(error), stack: "" };

@@ -74,6 +74,8 @@ export const ERROR_CODES = {
   "pacemaker-unreachable": ["unavailable", "Pacemaker is not installed on this machine, or does not respond."],
   "no-answer": ["unavailable", "The node did not respond in time."],
   "connection-lost": ["unavailable", "The connection to the node was closed."],
+  "ssh-failed": ["unavailable", "ssh could not log in to the host, or has lost its connection."],
+  "relay-missing": ["unavailable", "The host has no Systole of release 0.5.0 or later that this user can run."],
   "socket-permission": ["permission", "This user may not open the control socket."],
   "remote-node": ["unavailable", "This machine is a remote node. The command works only on a member."],
   "not-allowed": ["permission", "This user may not perform the operation."],

@@ -10,7 +10,7 @@ import { simulateCommand } from "../../runtime/cli/simulate/command.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 
 /** Documented once for all commands. */
-const COMMON = ["--json", "--socket", "--reason", "--plan"];
+const COMMON = ["--json", "--socket", "--host", "--reason", "--plan"];
 
 /** Whether the option has the meaning that the opening gives it. Some commands give the same flag another. */
 function hasUsualMeaning({ long, description }: Option): boolean {
@@ -31,6 +31,7 @@ A command lists these options after "Also". If it gives one of them another mean
 |---|---|
 | \`--json\` | Prints one JSON document instead of text. An error is printed as JSON too: \`{"ok":false,"error":{...}}\`. |
 | \`--socket <path>\` | The control socket of the node to connect to. The default is the variable \`SYSTOLE_SOCKET\`, or else \`/run/systole/control.sock\`. |
+| \`--host <host>\` | Uses the node of [another machine](../operate/sites.md), through your own \`ssh\`. \`status\`, \`config plan\` and \`config apply\` take several. |
 | \`--reason <text>\` | The reason for a change, which \`systole cib history\` shows. |
 | \`--plan\` | Only shows what would change, and what the cluster would do then. Nothing is changed. |
 | \`--yes\` | Skips the confirmation. Most commands ask for one before services stop or move, but only at a terminal, and not with \`--json\`. A command that makes you type a name, such as \`cluster stop\` or \`fence\`, always needs a confirmation: without a terminal and without \`--yes\`, it exits with 64. |

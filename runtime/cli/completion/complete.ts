@@ -22,7 +22,8 @@ export async function complete(
   const before = withoutAlias(typed.slice(1, -1));
   const program = await outline(before.find((word) => !word.startsWith("-")));
   const line = parseCommandLine(program, before);
-  const at: CompletionContext = { command: line.path.join(" "), args: line.args, given: line.given };
+  const hasHost = before.some((word) => /^--host(=|$)/.test(word));
+  const at: CompletionContext = { command: line.path.join(" "), args: line.args, given: line.given, hasHost };
 
   // Commands and flags are completed without the code that asks a node.
   const namesFor: Lookup = async (what) => (await import("./names.ts")).namesFor(io, options, what, at);

@@ -47,6 +47,7 @@ export async function namesFor(
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))
     return (await import("../../model/constraint-text.ts")).VERBS;
 
+  if (at.hasHost) return [];
   try {
     return await withClient(io, options, (client) => queryNames(client, what, at));
   } catch (error) {

@@ -13,6 +13,8 @@ export interface CompletionContext {
   readonly args: readonly string[];
   /** The values of `--param` and similar options so far, and the flags that take no value. */
   readonly given: readonly string[];
+  /** The line has --host, so the names of this machine's cluster would be wrong. */
+  readonly hasHost: boolean;
 }
 
 /** Builds as much of the command tree as is needed to complete a line whose first argument is `name`. */

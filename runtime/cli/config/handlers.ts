@@ -5,7 +5,10 @@ import type { Preview } from "../../client/change/types.ts";
 import type { ConfigurationChange } from "../../client/config/change.ts";
 import { exportConfiguration, loadConfiguration } from "../../client/config/file.ts";
 import { configurationTypes } from "../../client/config/types.ts";
+import type { Session } from "../../client/session.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { asLines } from "../../model/one-line.ts";
 import { refused } from "../../os/errors.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
 import { reviewData, reviewLines } from "../commands/plugin/format-review.ts";
@@ -14,12 +17,12 @@ import { askYes } from "../confirm.ts";
 import { CommandExit } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
-import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, type SessionOptions, withClient } from "../session.ts";
 
 /**
  * The exit code of `config plan` if the cluster differs. It lets monitoring and CI tell a difference from a failure.
  */
-const DIFFERS = 2;
+export const DIFFERS = 2;
 
 export async function printFile(io: CliIo, options: SessionOptions, what: "export" | "types"): Promise<void> {
   const text = await withClient(io, options, what === "export" ? exportConfiguration : configurationTypes);
@@ -45,23 +48,25 @@ async function renderRedacted(io: CliIo, { plugins }: ConfigurationChange, previ
 }
 
 export async function planConfiguration(io: CliIo, options: SessionOptions, file: string): Promise<void> {
-  const { change, preview } = await withClient(io, options, async (session) => {
-    const loaded = await loadConfiguration(session, file);
-    return { change: loaded, preview: await previewChange(io, options, loaded) };
-  });
+  const { data, lines } = await withClient(io, options, (session) => planFile(io, options, session, file));
+  io.out(asLines(options.json ? [JSON.stringify({ ok: true, ...data })] : lines));
+  if (!data.same) throw new CommandExit(DIFFERS);
+}
+
+/** Compares the cluster with the file. Returns the result for --json, and as text. */
+export async function planFile(io: CliIo, options: SessionOptions, session: Session, file: string) {
+  const change = await loadConfiguration(session, file);
+  const preview = await previewChange(io, options, change);
   const { lines, data } = await renderRedacted(io, change, preview);
-  const isSame = preview.edits.length === 0;
-  const text = isSame
-    ? `The cluster matches ${file}.`
-    : `The cluster differs from ${file}. To apply the file: systole config apply ${file}`;
-  printResult(
-    io,
-    options,
-    { ...data, same: isSame, version: preview.version },
-    text,
-    isSame ? preview.warnings : lines,
-  );
-  if (!isSame) throw new CommandExit(DIFFERS);
+
+  const same = preview.edits.length === 0;
+  const apply = commandLine("config", "apply", file, ...(session.host === undefined ? [] : ["--host", session.host]));
+  return {
+    data: { ...data, same, version: preview.version },
+    lines: same
+      ? [...preview.warnings, `The cluster matches ${file}.`]
+      : [...lines, `The cluster differs from ${file}. To apply the file: ${apply}`],
+  };
 }
 
 export interface ApplyFlags extends ChangeOptions {
@@ -70,25 +75,32 @@ export interface ApplyFlags extends ChangeOptions {
 
 export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
   await withClient(io, options, async (session) => {
-    const change = await loadConfiguration(session, file, { force: options.force === true });
-    // Vetoes are checked after the confirmation.
-    const preview = await change.preview({ forceSwitchover: true });
-    const { lines, data } = await renderRedacted(io, change, preview);
-    if (preview.edits.length > 0 && !options.json) io.out(`${lines.join("\n")}\n`);
-    await confirmInterruptions(io, options, interruptedBy(preview.actions));
-
-    change.approvePluginsWith(approverOf(io, options));
-    const applied = await applyChange(io, { ...options, yes: true }, change).catch((error: unknown) => {
-      throw withReview(io, options, error);
-    });
-    await printApplied(io, options, applied, {
-      data: ({ changed, version }) => ({ ...data, changed, version }),
-      lines: ({ changed, version, warnings }) =>
-        changed
-          ? [`Applied; the configuration is now ${formatVersion(version)}.`]
-          : [...warnings, `Nothing to change: the cluster matches ${file}.`],
-    });
+    const { applied, data, lines } = await applyFile(io, options, session, file);
+    await printApplied(io, options, applied, { data: () => data, lines: () => lines });
   });
+}
+
+/** Shows the change, has it confirmed, and commits it. Returns the result for --json, and as text. */
+export async function applyFile(io: CliIo, options: ApplyFlags, session: Session, file: string) {
+  const change = await loadConfiguration(session, file, { force: options.force === true });
+  // Vetoes are checked after the confirmation.
+  const preview = await change.preview({ forceSwitchover: true });
+  const { lines, data } = await renderRedacted(io, change, preview);
+  if (preview.edits.length > 0 && !options.json) io.out(`${lines.join("\n")}\n`);
+  await confirmInterruptions(io, options, interruptedBy(preview.actions));
+
+  change.approvePluginsWith(approverOf(io, options));
+  const applied = await applyChange(io, { ...options, yes: true }, change).catch((error: unknown) => {
+    throw withReview(io, options, error);
+  });
+  const { changed, version, warnings } = applied;
+  return {
+    applied,
+    data: { ...data, changed, version },
+    lines: changed
+      ? [`Applied; the configuration is now ${formatVersion(version)}.`]
+      : [...warnings, `Nothing to change: the cluster matches ${file}.`],
+  };
 }
 
 /** Asks before services are interrupted. Unlike other commands, `config apply` also requires --yes in scripts. */

@@ -122,7 +122,8 @@ export class Change {
 
   async #withFindings(draft: Draft): Promise<Draft> {
     const { format, check } = this.#spec;
-    const findings = format ? fileWarnings(draft, format) : commandWarnings(draft, check ? "definitions" : "options");
+    const depth = check ? "definitions" : "options";
+    const findings = format ? fileWarnings(draft, format) : commandWarnings(draft, depth, this.#session.host);
     return { ...draft, ...warningsOf([...draft.problems, ...(await findings)]) };
   }
 

@@ -43,10 +43,15 @@ async function missingServices(cib: Element): Promise<ConfigurationDiagnostic[]>
   return (await import("../cib/programs.ts")).missingServices(cib);
 }
 
-export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<Problem[]> {
+/** `host` is that of the connection. The units of this machine say nothing about another one. */
+export async function commandWarnings(
+  change: CibPair,
+  depth: Exclude<Depth, "all">,
+  host?: string,
+): Promise<Problem[]> {
   const findings = await added(change, async (cib) => [
     ...(await configurationDiagnostics(cib, momentNow(), depth)),
-    ...(depth === "options" ? [] : await missingServices(cib)),
+    ...(depth === "options" || host !== undefined ? [] : await missingServices(cib)),
   ]);
 
   // A missing fence device is left out, because the command's wait and the status report it.

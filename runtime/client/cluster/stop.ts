@@ -13,6 +13,7 @@ import { byPrimitive } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";
+import { ignoring } from "../errors.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
 import { FENCE_REMEDY, restartedNodes } from "../nodes/restarted.ts";
 import { readStatus } from "../read-status.ts";
@@ -177,5 +178,7 @@ async function stopNodes(session: Session, options: ApplyOptions): Promise<reado
       "still-stopping",
       'This node has not stopped yet. "systole status" shows what it waits for.',
     );
+  // A request repeats why the connection has closed. The end of ssh does not show that the node has stopped.
+  if (session.host !== undefined) await readStatus(session).catch(ignoring("connection-lost"));
   return nodes.filter(({ kind, state }) => kind === "member" && state === "online").map(({ name }) => name);
 }

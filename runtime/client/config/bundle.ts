@@ -5,6 +5,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { SourceMap } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import type { PluginBuild } from "esbuild";
+import type { Site } from "../../config/mod.ts";
 import { errorText } from "../../os/errors.ts";
 import { buildProblem, moduleProblem, readOwnFile, releaseModule } from "../../plugin-host/bundling.ts";
 
@@ -23,7 +24,7 @@ export interface BundledConfiguration {
 }
 
 /** @throws ConfigurationFault */
-export async function bundleConfiguration(file: string): Promise<BundledConfiguration> {
+export async function bundleConfiguration(file: string, site: Site): Promise<BundledConfiguration> {
   const path = resolve(file);
   if (!existsSync(path)) throw new ConfigurationFault(`${file} does not exist. Check the path.`);
 
@@ -34,7 +35,7 @@ export async function bundleConfiguration(file: string): Promise<BundledConfigur
     [READING, await releaseModule("runtime/config/reading.ts", "config-reading.mjs")],
   ]);
   const entry = `import readConfiguration from "${READING}";
-const said = await readConfiguration(() => import(${JSON.stringify(`./${basename(real)}`)}));
+const said = await readConfiguration(() => import(${JSON.stringify(`./${basename(real)}`)}), ${JSON.stringify(site)});
 export default { kind: "configuration", api: 1, spec: said };`;
 
   const esbuild = await import("esbuild");

@@ -46,7 +46,7 @@ export async function loadConfiguration(
   file: string,
   { force = false } = {},
 ): Promise<ConfigurationChange> {
-  const read = await readConfigurationFile(file).catch(asFailure);
+  const read = await readConfigurationFile(file, { name: session.hello.cluster, host: session.host }).catch(asFailure);
   const base = await queryCib(session);
   const pins = await resolvePins(session, read, base.cib, file);
 

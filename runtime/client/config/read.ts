@@ -2,6 +2,7 @@
 // source position.
 
 import { inflateSync } from "node:zlib";
+import type { Site } from "../../config/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { type ClusterDocument, ConfigFileError, readDocument } from "../../model/as-code/document.ts";
 import { GuestFailure, GuestGone, loadOnce } from "../../plugin-host/sandboxing.ts";
@@ -19,8 +20,8 @@ export interface ReadConfiguration {
 }
 
 /** @throws ConfigurationFault */
-export async function readConfigurationFile(file: string): Promise<ReadConfiguration> {
-  const bundle = await bundleConfiguration(file);
+export async function readConfigurationFile(file: string, site: Site): Promise<ReadConfiguration> {
+  const bundle = await bundleConfiguration(file, site);
   const located = (at: string | undefined): string | undefined => (at === undefined ? undefined : bundle.placeOf(at));
   const notes: string[] = [];
   const log = (text: string): void => void notes.push(`${file} logged: ${text}`);

@@ -116,7 +116,7 @@ export class Run {
     try {
       await work();
     } catch (error) {
-      if (this.#constraint === undefined || hasCode(error, "connection-lost")) throw error;
+      if (this.#constraint === undefined || hasCode(error, "connection-lost", "ssh-failed")) throw error;
       this.#problems.push(`${label}: ${causeOf(error)}`);
     }
   }
@@ -191,7 +191,7 @@ export class Run {
         result?.outcome === "proven" && baseline.expected.every(({ check }) => check.protocol === "tcp");
       return { node, outcome: "proven", ...result, ...(isConnectOnly && { isConnectOnly }) };
     } catch (error) {
-      if (hasCode(error, "connection-lost")) throw error;
+      if (hasCode(error, "connection-lost", "ssh-failed")) throw error;
 
       const { cib } = await this.#observe();
 

@@ -10,6 +10,7 @@ import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { isLaterRelease, releaseVersion } from "../../os/version.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
+import { usage } from "../errors.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { changedDefaultProblems } from "./changed-defaults.ts";
@@ -32,6 +33,9 @@ export async function checkUpgrade(
   connection: Connection,
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
 ): Promise<UpgradeReport> {
+  if (connection.host !== undefined)
+    throw usage(`The upgrade check reads the release and the files of its machine, so run it on ${connection.host}.`);
+
   const release = releaseVersion();
   const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/operate/upgrade.md.`;
   refuseOlderNodes(await membersBelow(connection, MIN_MEMBER_LEVEL), `form a cluster with ${release}`, remedy);

@@ -2,7 +2,7 @@
 // decides that the wait has succeeded or failed.
 
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { hasCode, SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
@@ -52,8 +52,8 @@ async function observe(connection: Connection, verdict: Verdict, goal: Goal): Pr
     return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now(), report.pending);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
-    if (goal.kind !== "shut-down") {
-      if (error.code !== "connection-lost" && error.code !== "not-allowed") throw error;
+    if (goal.kind !== "shut-down" || error.code === "ssh-failed") {
+      if (!hasCode(error, "connection-lost", "ssh-failed", "not-allowed")) throw error;
       const advice = error.code === "not-allowed" ? "" : ` Run "systole status" on another node.`;
       const committed = `The change is committed, but its result is unknown.${advice}`;
       throw new SystoleError(error.code, error.message, { details: [committed] });

@@ -10,6 +10,7 @@ import { readConfigurationFile } from "../../../runtime/client/config/read.ts";
 const directory = mkdtempSync(join(tmpdir(), "systole-read-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
+const SITE = { name: "shop" };
 const IMPORT = 'import { cluster, resource } from "systole/config";\n';
 
 function write(name: string, text: string): string {
@@ -22,7 +23,7 @@ function write(name: string, text: string): string {
 /** The error from reading a file, without the directory name. */
 async function refusal(text: string): Promise<string> {
   const file = write("own/cluster.ts", `${IMPORT}${text}`);
-  const error: unknown = await readConfigurationFile(file).then(
+  const error: unknown = await readConfigurationFile(file, SITE).then(
     () => undefined,
     (reason: unknown) => reason,
   );
@@ -41,7 +42,7 @@ test("the result does not depend on the location or the time", async () => {
       `${IMPORT}import { web } from "./parts/web.ts";\nimport ports from "./ports.json" with { type: "json" };
 console.log(ports.shop);\nexport default cluster({ resources: Object.keys(ports).map(web) });`,
     );
-    const { document, notes } = await readConfigurationFile(file);
+    const { document, notes } = await readConfigurationFile(file, SITE);
     assert.deepEqual(notes, [`${file} logged: 80`]);
     return JSON.stringify(document);
   };
@@ -90,6 +91,6 @@ test("an error has its position, also in an imported file", async () => {
 test("a configuration of many megabytes is read", async () => {
   const many = `const word = "a long description of a resource, ".repeat(20);
 export default cluster({ resources: Array.from({ length: 10000 }, (_, at) => resource("r" + at, "nginx", { configuration: word + at })) });`;
-  const { document } = await readConfigurationFile(write("large/cluster.ts", `${IMPORT}${many}`));
+  const { document } = await readConfigurationFile(write("large/cluster.ts", `${IMPORT}${many}`), SITE);
   assert.ok(JSON.stringify(document).length > 5_000_000);
 });

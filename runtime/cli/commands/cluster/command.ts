@@ -5,10 +5,10 @@ import type { UnfencedOptions } from "../../../client/cluster/unfenced.ts";
 import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
 import {
   commandGroup,
+  localVerb,
   nodeVerb,
   planVerb,
   previewVerb,
-  readVerb,
   verb,
   WAIT_HELP,
   withIdleWait,
@@ -61,9 +61,10 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop, start
   nodeVerb("invite", "create a token with which more machines can join", ["systole cluster invite --for 10min"])
     .option("--for <duration>", "how long the token is valid", DEFAULT_TOKEN_LIFETIME)
     .runs(setup, "runInvite"),
-  readVerb("wait", "wait until the node is up, the cluster has quorum and its members, and nothing is pending", [
+  localVerb("wait", "wait until the node is up, the cluster has quorum and its members, and nothing is pending", [
     "systole cluster wait --nodes 3 --timeout 10s",
   ])
+    .harmless()
     .option("--nodes <count>", "how many members must be online; by default all that have joined")
     .option("--timeout <duration>", "how long to wait", "5min")
     .runs(handlers, "runWait"),

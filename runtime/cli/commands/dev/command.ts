@@ -1,11 +1,12 @@
 // Defines `systole dev`, which live-reloads a plugin in a cluster.
 
 import { Option } from "commander";
-import { changeVerb } from "../../options.ts";
+import { localVerb, withChangeFlags } from "../../options.ts";
 
-export const devCommand = changeVerb("dev", "reload a plugin on each change, in a live or throwaway cluster", [
+export const devCommand = localVerb("dev", "reload a plugin on each change, in a live or throwaway cluster", [
   "systole dev ./my-agent",
 ])
+  .configure(withChangeFlags)
   .argument("<package>", "a file or a directory")
   .option("--yes", "approve all permissions that it asks for, now and later")
   .addOption(

@@ -5,9 +5,10 @@ import { differenceTexts } from "../../../advice/forecast/readiness-evidence.ts"
 import { type Problem, problemLine } from "../../../advice/problem.ts";
 import { rulesOf } from "../../../advice/table.ts";
 import { type Checkup, checkup, checkupOffline, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
+import { isLocalFailure } from "../../../client/errors.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { asLines } from "../../../model/one-line.ts";
-import { hasCode, refused } from "../../../os/errors.ts";
+import { refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
@@ -66,5 +67,5 @@ export function findingLines({ node, text, command }: NodeFinding): string[] {
 }
 
 export function isDown(error: unknown): error is Error {
-  return hasCode(error, "not-running");
+  return isLocalFailure(error, "not-running");
 }

@@ -1,5 +1,6 @@
 // Defines the `systole member` commands.
 
+import { Option } from "commander";
 import { commandGroup, nodeVerb, readVerb, withIdleWait, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
@@ -27,9 +28,11 @@ export const memberCommand = commandGroup("member", "list, add, change, replace 
   ])
     .argument("<node>", "its name")
     .argument("<address...>", "one address for each link, by default with its present port; further nodes may follow")
-    .option(
-      "--file <file>",
-      "only rewrite this configuration file: for a cluster that cannot form at its old addresses",
+    .addOption(
+      new Option(
+        "--file <file>",
+        "only rewrite this configuration file: for a cluster that cannot form at its old addresses",
+      ).conflicts("host"),
     )
     .configure(withIdleWait)
     .runs(handlers, "runAddress"),

@@ -1,9 +1,9 @@
 // Defines `systole patch`, which drains this node and runs a command there, such as a system update. The nodes take
 // turns, so that only one is out of service at a time.
 
-import { nodeVerb } from "../../options.ts";
+import { localVerb } from "../../options.ts";
 
-export const patchCommand = nodeVerb("patch", "drain this node and run a command, in turn with the other nodes", [
+export const patchCommand = localVerb("patch", "drain this node and run a command, in turn with the other nodes", [
   "systole patch --reboot -- apt-get -y upgrade",
   "systole patch --abort",
 ])

@@ -2,9 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { describeFile, isPluginPath, type TrustFlags } from "../../../authoring/plugin-file.ts";
+import { isLocalFailure } from "../../../client/errors.ts";
 import { findPlugin, type Plugin, selectPlugin } from "../../../client/plugins/catalogue.ts";
 import { didYouMean } from "../../../model/nearest.ts";
-import { hasCode, refused, SystoleError } from "../../../os/errors.ts";
+import { refused, SystoleError } from "../../../os/errors.ts";
 import { describeLocalPlugins } from "../../../plugin-host/describing.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
@@ -27,7 +28,7 @@ async function findByName(io: CliIo, flags: DescribeFlags, name: string): Promis
   try {
     return await withClient(io, flags, (session) => findPlugin(session, name, flags.kind));
   } catch (error) {
-    if (!hasCode(error, "not-running", "socket-permission")) throw error;
+    if (!isLocalFailure(error, "not-running", "socket-permission")) throw error;
 
     const plugins = await describeLocalPlugins(name);
     const plugin = selectPlugin(plugins, name, flags.kind);

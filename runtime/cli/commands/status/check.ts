@@ -10,6 +10,14 @@ import { type SessionOptions, withClient } from "../../session.ts";
 
 const MAX_FINDINGS_SHOWN = 5;
 
+/** The result of the check, as --json prints it. */
+export interface Rating {
+  readonly level: Level;
+  readonly state: string;
+  readonly texts: readonly string[];
+  readonly problems: readonly Problem[];
+}
+
 export async function printCheck(io: CliIo, options: SessionOptions): Promise<void> {
   let check: StatusCheck;
   try {
@@ -17,42 +25,43 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   } catch (error) {
     const message = reportOf(error)?.message;
     if (message === undefined) throw error;
-    // Level 3 is UNKNOWN.
-    return printResult(io, options, 3, [message]);
+    return printResult(io, options, unknownRating(message));
   }
 
-  const { status, findings } = check;
-  const level = findings[0]?.level ?? 0;
-  const { running, all } = countRunning(status.resources);
-  const { members, remotes } = countOnline(status.nodes);
-  const andRemotes = remotes.all === 0 ? "" : ` and ${remotes.online} of ${remotes.all} remote nodes`;
-  const good = `${members.online} of ${members.all} nodes${andRemotes} are online, ${running} of ${all} resources run`;
-
-  const texts = findings.map(({ text }) => text);
+  const { running, all } = countRunning(check.status.resources);
+  const { members, remotes } = countOnline(check.status.nodes);
   const performanceData = [
     `nodes_online=${members.online};;;0;${members.all}`,
     `resources_running=${running};;;0;${all}`,
     ...(remotes.all === 0 ? [] : [`remote_nodes_online=${remotes.online};;;0;${remotes.all}`]),
   ].join(" ");
-  printResult(io, options, level, level === 0 ? [good] : texts, performanceData, check.problems);
+  printResult(io, options, ratingOf(check), performanceData);
+}
+
+export function ratingOf({ status, findings, problems }: StatusCheck): Rating {
+  const level = findings[0]?.level ?? 0;
+  const { running, all } = countRunning(status.resources);
+  const { members, remotes } = countOnline(status.nodes);
+  const andRemotes = remotes.all === 0 ? "" : ` and ${remotes.online} of ${remotes.all} remote nodes`;
+  const good = `${members.online} of ${members.all} nodes${andRemotes} are online, ${running} of ${all} resources run`;
+  return { level, state: LEVELS[level], texts: level === 0 ? [good] : findings.map(({ text }) => text), problems };
+}
+
+export function unknownRating(message: string): Rating {
+  return { level: 3, state: LEVELS[3], texts: [message], problems: [] };
+}
+
+export function summaryOf(texts: readonly string[]): string {
+  const more = texts.length > MAX_FINDINGS_SHOWN ? [`and ${texts.length - MAX_FINDINGS_SHOWN} more`] : [];
+  return [...texts.slice(0, MAX_FINDINGS_SHOWN), ...more].map((text) => text.replace(/\.$/, "")).join("; ");
 }
 
 /**
  * Prints the line, and exits with the level. A vertical bar starts the performance data, so it is replaced in the text.
  */
-function printResult(
-  io: CliIo,
-  options: SessionOptions,
-  level: Level,
-  texts: readonly string[],
-  performanceData = "",
-  problems: readonly Problem[] = [],
-): void {
-  const state = LEVELS[level];
-  const more = texts.length > MAX_FINDINGS_SHOWN ? [`and ${texts.length - MAX_FINDINGS_SHOWN} more`] : [];
-  const summary = [...texts.slice(0, MAX_FINDINGS_SHOWN), ...more].map((text) => text.replace(/\.$/, "")).join("; ");
-  const line = `SYSTOLE ${state} - ${summary.replaceAll("|", "/")}`;
-  if (options.json) io.out(`${JSON.stringify({ level, state, texts, problems })}\n`);
+function printResult(io: CliIo, options: SessionOptions, rating: Rating, performanceData = ""): void {
+  const line = `SYSTOLE ${rating.state} - ${summaryOf(rating.texts).replaceAll("|", "/")}`;
+  if (options.json) io.out(`${JSON.stringify(rating)}\n`);
   else io.out(asLines([performanceData === "" ? line : `${line} | ${performanceData}`]));
-  if (level !== 0) throw new CommandExit(level);
+  if (rating.level !== 0) throw new CommandExit(rating.level);
 }

@@ -2,7 +2,7 @@
 
 import { Option } from "commander";
 import { DEFAULT_TOKEN_DIRECTORY } from "../../../os/paths.ts";
-import { commandGroup, nodeVerb, readVerb, withIfMissing } from "../../options.ts";
+import { commandGroup, localVerb, withIfMissing } from "../../options.ts";
 import type { ServeFlags } from "./serve.ts";
 
 const tokens = () => import("./tokens.ts");
@@ -13,7 +13,7 @@ function directoryOption(): Option {
   );
 }
 
-export const webCommand = nodeVerb("web", "serve the web console, and print a login link", [
+export const webCommand = localVerb("web", "serve the web console, and print a login link", [
   "systole web",
   "systole web --listen 0.0.0.0:7900 --cert console.crt --key console.key",
   "systole web --public-url https://ha.example.com/console/ --trusted-proxy 127.0.0.1",
@@ -30,7 +30,7 @@ export const webCommand = nodeVerb("web", "serve the web console, and print a lo
   .addOption(directoryOption())
   .subcommands([
     commandGroup("token", "manage the login tokens of the web console", [
-      nodeVerb("create", "create a token for all nodes, or with --dir for this machine, and print it once", [
+      localVerb("create", "create a token for all nodes, or with --dir for this machine, and print it once", [
         "systole web token create bob",
         "systole web token create alice --role administrator --expires 8h",
       ])
@@ -41,10 +41,11 @@ export const webCommand = nodeVerb("web", "serve the web console, and print a lo
         .addOption(directoryOption())
         .configure(withIfMissing)
         .runs(tokens, "createToken"),
-      readVerb("list", "show the tokens, without their secrets", ["systole web token list"])
+      localVerb("list", "show the tokens, without their secrets", ["systole web token list"])
+        .harmless()
         .addOption(directoryOption())
         .runs(tokens, "listTokens"),
-      nodeVerb("revoke", "revoke tokens, and end their sessions", ["systole web token revoke bob"])
+      localVerb("revoke", "revoke tokens, and end their sessions", ["systole web token revoke bob"])
         .argument("<id-or-holder>", "the id of one token, or the holder of several")
         .addOption(directoryOption())
         .runs(tokens, "revokeTokens"),
