@@ -115,6 +115,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "CPU time of a plan beside crm_simulate's, and how it grows with resources and nodes [--runs N] [--passes N] [--no-growth]",
     run: async (options) => (await import("./scheduler.ts")).benchScheduler(options),
   },
+  sites: {
+    summary:
+      "status of many sites with --host, beside a loop of ssh and beside ssh in parallel [--sites N] [--rounds N]",
+    run: async (options) => (await import("./sites.ts")).benchSites(options),
+  },
   takeover: {
     summary:
       "the gap in a client's requests to a virtual IP with nginx at a power cut and at a planned move; Pacemaker and keepalived beside it (Debian: keepalived) [--only cut|move] [--runs N] [--detection MS] [--settle S] [--alone]",

@@ -77,7 +77,7 @@ export const AREAS = {
     gate: ["interop/compare", "process/patch", "process/lifetimes", "interop/administration"],
   },
   commands: {
-    paths: /cli\/|client|api\/|config|verbs|wait|crash-loop|operations|examples|startup|concurrent-writes/,
+    paths: /cli\/|client|api\/|config|verbs|wait|crash-loop|operations|examples|startup|concurrent-writes|many-sites/,
     gate: ["process/verbs", "process/client/cluster-setup"],
   },
   console: { paths: /web\/|console/, gate: ["process/web/overview"] },

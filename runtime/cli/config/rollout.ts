@@ -1,7 +1,7 @@
 // `config plan` and `config apply` with several hosts: takes the sites in turn, and stops at the first one that fails
-// or is not healthy afterwards.
+// or that is not healthy after the change.
 
-import { needsAction, problemLine } from "../../advice/problem.ts";
+import { needsAction, type Problem, problemLine } from "../../advice/problem.ts";
 import { checkStatus } from "../../client/diagnostics/check.ts";
 import { usage } from "../../client/errors.ts";
 import type { Session } from "../../client/session.ts";
@@ -32,6 +32,7 @@ export async function applySites(io: CliIo, options: ApplyFlags, hosts: readonly
   if (options.wait === false) throw usage("With several hosts, each site is awaited, so --no-wait cannot be used.");
 
   await takeInTurn(io, options, hosts, async (session, record) => {
+    const { problems: before } = await checkStatus(session);
     const { applied, data, lines } = await applyFile(io, options, session, file);
     record(data);
     if (!options.json) io.out(asLines(lines));
@@ -39,6 +40,8 @@ export async function applySites(io: CliIo, options: ApplyFlags, hosts: readonly
     const now = await applied.settled(applyOptions(io, options));
     record({ now });
     if (!options.json) io.out(`${now}\n`);
+
+    await requireHealthy(session, before);
   });
 }
 
@@ -52,10 +55,8 @@ async function takeInTurn(io: CliIo, options: SessionOptions, hosts: readonly st
     if (!options.json) io.out(`${at === 0 ? "" : "\n"}Site ${host} (${at + 1} of ${hosts.length}):\n`);
 
     try {
-      await withClient(io, { ...options, host, signal }, async (session) => {
-        await turn(session, (data) => Object.assign(entry, data));
-        await requireHealthy(session);
-      });
+      const record = (data: object): void => void Object.assign(entry, data);
+      await withClient(io, { ...options, host, signal }, (session) => turn(session, record));
     } catch (error) {
       if (!(error instanceof SystoleError)) throw error;
       if (!options.json) throw withProgress(error, hosts, at);
@@ -72,13 +73,17 @@ async function takeInTurn(io: CliIo, options: SessionOptions, hosts: readonly st
 }
 
 /**
- * A problem counts even if it is older than the change. Otherwise a second run would pass the site that the first one
- * has broken, and break the next.
+ * Refuses a problem that is new, or critical. A critical problem counts even if it is older than the change, because a
+ * second run would otherwise pass the site that the first one has broken, and break the next.
  */
-async function requireHealthy(session: Session): Promise<void> {
-  const problems = (await checkStatus(session)).problems.filter(needsAction);
+async function requireHealthy(session: Session, before: readonly Problem[]): Promise<void> {
+  const isKnown = (found: Problem) =>
+    before.some(({ code, subject }) => code === found.code && subject === found.subject);
+  const { problems: after } = await checkStatus(session);
+  const problems = after.filter(needsAction).filter((found) => found.level === 2 || !isKnown(found));
   if (problems.length === 0) return;
-  const text = "The site is not healthy. Fix it, or leave it out, and run the command again. Its problems:";
+  const text =
+    "The site matches the file, but is not healthy. Fix these problems or undo the change, before you go on:";
   throw refused("findings", text, problems.map(problemLine));
 }
 
