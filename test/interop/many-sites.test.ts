@@ -36,8 +36,7 @@ function start(program: string, ...words: string[]) {
     stream.on("data", (text) => {
       run.out += text;
     });
-  const shows = (pattern: RegExp) =>
-    eventually(() => pattern.test(run.out), `${pattern}`, { timeoutMs: 40_000, state: () => run.out });
+  const shows = (pattern: RegExp) => eventually(() => pattern.test(run.out), `${pattern}`, { state: () => run.out });
   return Object.assign(run, { shows });
 }
 
@@ -59,7 +58,7 @@ const GONE_MS = 30_000;
 const noSshIsLeft = () =>
   eventually(() => sshProcesses().length === 0, "no ssh is left", { timeoutMs: GONE_MS, state: sshProcesses });
 
-/** Writes a file with one resource that is named after the site. `agent` is an expression. */
+/** Writes a file with one resource that is named after the site. `agent` is source text, and may include parameters. */
 function writeSites(version: string, agent = '"dummy"'): void {
   const text = `import { cluster, resource, type Site } from "systole/config";
 export default (site: Site) => cluster({
@@ -100,7 +99,7 @@ function defineRollouts(): void {
   });
 
   test("a rollout to five sites stops at the dark one, and then at the one that rejects it", async () => {
-    writeSites("v2", 'site.host === "c" ? "no-such-agent" : "dummy"');
+    writeSites("v2", '"dummy", site.host === "c" ? { noSuchParameter: 1 } : {}');
     const dark = await rollOut("a", "dark", "b", "c", "d");
     assert.deepEqual(dark, [69, "ok", "ssh-failed", "skipped", "skipped", "skipped"]);
     assert.deepEqual(resourcesAt("b"), ["b-shop", "v1"]);

@@ -37,7 +37,7 @@ test("only some commands take several hosts", async () => {
 });
 
 test("a host that is empty or looks like an option means neither this machine nor an option of ssh", async () => {
-  for (const host of ["", "-V"])
+  for (const host of ["", "-4"])
     assert.match(await usageErrorOf("resource", "stop", "web", "--host", host), /not a host/);
 });
 
