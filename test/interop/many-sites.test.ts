@@ -105,7 +105,7 @@ function defineRollouts(): void {
     assert.deepEqual(resourcesAt("b"), ["b-shop", "v1"]);
 
     const rejected = await rollOut("a", "b", "c", "d", "dark");
-    assert.deepEqual(rejected, [65, "ok", "ok", "invalid", "skipped", "skipped"]);
+    assert.deepEqual(rejected, [65, "ok", "ok", "unknown-parameter", "skipped", "skipped"]);
     assert.deepEqual(
       ["a", "b", "c", "d"].map((host) => resourcesAt(host)[1]),
       ["v2", "v2", "v1", "v1"],
