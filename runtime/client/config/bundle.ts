@@ -5,7 +5,6 @@ import { existsSync, realpathSync } from "node:fs";
 import { SourceMap } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import type { PluginBuild } from "esbuild";
-import type { Site } from "../../config/mod.ts";
 import { errorText } from "../../os/errors.ts";
 import { buildProblem, moduleProblem, readOwnFile, releaseModule } from "../../plugin-host/bundling.ts";
 
@@ -23,8 +22,8 @@ export interface BundledConfiguration {
   readonly placeOf: (at: string) => string | undefined;
 }
 
-/** @throws ConfigurationFault */
-export async function bundleConfiguration(file: string, site: Site): Promise<BundledConfiguration> {
+/** `site` is the `Site` of runtime/config/mod.ts. @throws ConfigurationFault */
+export async function bundleConfiguration(file: string, site: object): Promise<BundledConfiguration> {
   const path = resolve(file);
   if (!existsSync(path)) throw new ConfigurationFault(`${file} does not exist. Check the path.`);
 

@@ -2,7 +2,6 @@
 // source position.
 
 import { inflateSync } from "node:zlib";
-import type { Site } from "../../config/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { type ClusterDocument, ConfigFileError, readDocument } from "../../model/as-code/document.ts";
 import { GuestFailure, GuestGone, loadOnce } from "../../plugin-host/sandboxing.ts";
@@ -19,8 +18,8 @@ export interface ReadConfiguration {
   readonly notes: readonly string[];
 }
 
-/** @throws ConfigurationFault */
-export async function readConfigurationFile(file: string, site: Site): Promise<ReadConfiguration> {
+/** `site` is the `Site` of runtime/config/mod.ts. @throws ConfigurationFault */
+export async function readConfigurationFile(file: string, site: object): Promise<ReadConfiguration> {
   const bundle = await bundleConfiguration(file, site);
   const located = (at: string | undefined): string | undefined => (at === undefined ? undefined : bundle.placeOf(at));
   const notes: string[] = [];
