@@ -84,6 +84,8 @@ ProxyJump dark
 Host *
 IdentityFile ${directory}/user-key
 IdentityAgent none
+# The default costs far more CPU time, which both ends spend on this machine.
+KexAlgorithms curve25519-sha256
 HostKeyAlias lab
 UserKnownHostsFile ${directory}/known
 GlobalKnownHostsFile /dev/null
