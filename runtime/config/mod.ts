@@ -102,6 +102,10 @@ export interface AlertOptions<Parameters = Values> {
   readonly about?: readonly ("nodes" | "fencing" | "resources" | "attributes")[];
   /** Only failures, as `systole alert add --failures-only`. */
   readonly failuresOnly?: boolean;
+  /** Problems instead of events, as `systole alert add --problems`. */
+  readonly problems?: boolean;
+  /** The interval of heartbeats, such as "1min". */
+  readonly heartbeat?: string;
   /** Parameters of the plugin or program. */
   readonly parameters?: Parameters;
   /** Meta attributes, such as `timeout`. */

@@ -40,6 +40,8 @@ export const FEATURES = {
   unaskedForce: 9,
   /** The bundled plugins have the parameters that accept an unsafe setting. */
   acceptingParameters: 9,
+  /** The bundled sinks take notices, and have the parameters for a template and a client certificate. */
+  pagerSinks: 9,
   /** A node cancels a start on request, and a coordinator stops a resource whose start was cancelled. */
   cancelledStarts: 9,
   /** `degradedBy` in the report of a monitor. */

@@ -5,7 +5,7 @@ export const CORE_NAMES: Readonly<Record<string, string>> = {
   defineDaemon: "Defines a resource agent from the command and the health check of a daemon.",
   defineResourceAgent: "Defines a resource agent from `monitor`, `start` and `stop`.",
   defineFenceDevice: "Defines a fence driver from `power` and `setPower`.",
-  defineAlertSink: "Defines a recipient of alerts from `deliver`.",
+  defineAlertSink: "Defines a recipient of alerts from `deliver`, `notify` or both.",
   defineArbiter: "Defines a tie-breaker for quorum from `read` and `replace`.",
   defineTransport: "Defines a network backend from `open`.",
   Type: "Builds the schema of the parameters.",

@@ -14,7 +14,7 @@ import {
   shortDefaultCautions,
   underDefaults,
 } from "../edits/advised-timeouts.ts";
-import { FAILURES_ONLY } from "../edits/alert-kinds.ts";
+import { FAILURES_ONLY, HEARTBEAT, PROBLEMS } from "../edits/alert-kinds.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { expanded } from "../edits/constraint-replica.ts";
 import { calledTimeouts, operationsOf } from "../edits/create.ts";
@@ -166,10 +166,15 @@ function storageMapping(owner: string, { source, target, perReplica, options }: 
 }
 
 function alert(part: Alert, agents: Agents): Element {
-  const { id, description, to = [], about = [], failuresOnly = false } = part;
+  const { id, description, to = [], about = [], failuresOnly = false, problems = false, heartbeat } = part;
   // A program path contains a directory, so a bare name is a plugin.
   const path = /[/:]/.test(part.path) ? part.path : `systole:${part.path}`;
-  const meta = { ...(failuresOnly && { [FAILURES_ONLY]: true }), ...part.meta };
+  const meta = {
+    ...(failuresOnly && { [FAILURES_ONLY]: true }),
+    ...(problems && { [PROBLEMS]: true }),
+    ...(heartbeat !== undefined && { [HEARTBEAT]: heartbeat }),
+    ...part.meta,
+  };
   const kinds = about.map((kind) => element(`select_${kind}`));
   return element("alert", { id, path, description }, [
     ...optionSet(id, "instance_attributes", part.parameters),

@@ -16,7 +16,7 @@ import { isComment } from "../cib/elements.ts";
 import { isResource, writtenOperations } from "../cib/resources.ts";
 import { constraintText } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
-import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert-kinds.ts";
+import { ALERT_KINDS, FAILURES_ONLY, HEARTBEAT, PROBLEMS } from "../edits/alert-kinds.ts";
 import { referencedIds } from "../records/agent-written.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
 import { parseIntervalMs } from "../values/duration.ts";
@@ -262,7 +262,8 @@ class Exporter {
     const { id = "", path = "", description } = element.attributes;
     const parameters = this.#firstPairs(element, "instance_attributes");
     const meta = this.#firstPairs(element, "meta_attributes");
-    const { [FAILURES_ONLY]: filter, ...others } = meta.pairs;
+    const { [HEARTBEAT]: heartbeat, ...pairs } = meta.pairs;
+    const flags = [FAILURES_ONLY, PROBLEMS].filter((name) => pairs[name] === "true");
 
     const selected = childNamed(element, "select");
     const about = (selected?.children ?? []).flatMap(({ name }) =>
@@ -284,9 +285,11 @@ class Exporter {
       ...(description !== undefined && { description }),
       to: addresses.map(({ attributes }) => attributes["value"] ?? ""),
       about: isSimple ? about : [],
-      failuresOnly: filter === "true",
+      failuresOnly: flags.includes(FAILURES_ONLY),
+      ...(flags.includes(PROBLEMS) && { problems: true }),
+      ...(heartbeat !== undefined && { heartbeat }),
       parameters: parameterValues(parameters.pairs, { timeouts: {} }),
-      meta: valuesOf(filter === "true" ? others : meta.pairs),
+      meta: valuesOf(Object.fromEntries(Object.entries(pairs).filter(([name]) => !flags.includes(name)))),
       more: rest.map((child) => this.raw(child, [...ALERTS, "alert"])),
     };
     return this.#roundTrips(part, element, ALERTS) ? part : this.raw(element, ALERTS);

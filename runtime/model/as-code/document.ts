@@ -110,6 +110,8 @@ const alertSchema = closed({
   to: Type.Optional(Type.Array(Type.String())),
   about: Type.Optional(Type.Array(Type.Enum(ALERT_KINDS))),
   failuresOnly: Type.Optional(Type.Boolean()),
+  problems: Type.Optional(Type.Boolean()),
+  heartbeat: Type.Optional(Type.String()),
   parameters: Type.Optional(values),
 });
 

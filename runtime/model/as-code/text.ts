@@ -127,11 +127,13 @@ class Writer {
   }
 
   #alert(part: Alert): Code {
-    const { id, path, to = [], about = [], failuresOnly, parameters = {} } = part;
+    const { id, path, to = [], about = [], failuresOnly, problems, heartbeat, parameters = {} } = part;
     const options = members({
       to: data(to),
       about: data(about),
       ...(failuresOnly === true && { failuresOnly: data(true) }),
+      ...(problems === true && { problems: data(true) }),
+      ...(heartbeat !== undefined && { heartbeat: data(heartbeat) }),
       parameters: data(parameters),
       ...this.#common(part),
     });

@@ -1,14 +1,24 @@
 // Fingerprints of resources and alerts, which change only if a change could make them unable to run, or unsafe.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { FAILURES_ONLY, HEARTBEAT, OUTAGE_ENDS, PROBLEMS } from "../edits/alert-kinds.ts";
 import { isClone } from "./resources.ts";
 
 export const AGENT_SECTIONS = ["resources", "rsc_defaults", "alerts"];
 /** Elements that name an agent. */
 const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
 const PROMOTION_META = new Set(["promotable", "promoted-max", "master-max"]);
-/** The only meta attributes that can make a resource unable to run, or unsafe (plugin-host/catalogue/use-check.ts). */
-export const CHECKED_META: ReadonlySet<string> = new Set(["remote-node", "clone-max", ...PROMOTION_META]);
+const ALERT_META = [FAILURES_ONLY, OUTAGE_ENDS, PROBLEMS, HEARTBEAT];
+/**
+ * The only meta attributes that can make a resource or alert unable to run, or unsafe
+ * (plugin-host/catalogue/use-check.ts).
+ */
+export const CHECKED_META: ReadonlySet<string> = new Set([
+  "remote-node",
+  "clone-max",
+  ...PROMOTION_META,
+  ...ALERT_META,
+]);
 
 /** The fingerprints of `configuration`, by id. Subtrees that it shares with `other` are skipped. */
 export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {

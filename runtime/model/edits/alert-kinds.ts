@@ -1,4 +1,4 @@
-// The kinds of event that an alert can select.
+// What an alert can select: kinds of event, problems and heartbeats.
 
 /** As named on the command line and in the <select_*> elements. */
 export const ALERT_KINDS = ["nodes", "fencing", "resources", "attributes"] as const;

@@ -2,11 +2,12 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { selectionProblem } from "../alert-selection.ts";
 import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
-import { type AlertKind, FAILURES_ONLY, OUTAGE_ENDS } from "./alert-kinds.ts";
+import { type AlertKind, FAILURES_ONLY, HEARTBEAT, OUTAGE_ENDS, PROBLEMS } from "./alert-kinds.ts";
 import { metaTarget } from "./meta.ts";
 import { pairSet, refusedId } from "./new-elements.ts";
 import { readOption } from "./options.ts";
@@ -24,15 +25,22 @@ export interface NewAlert {
   readonly kinds: readonly AlertKind[];
   readonly failuresOnly?: boolean;
   readonly outageEnds?: boolean;
+  readonly problems?: boolean;
+  /** A duration. */
+  readonly heartbeat?: string | undefined;
 }
 
 export function alertsOf(cib: Element): readonly Element[] {
   return childrenNamed(configSection(cib, "alerts"), "alert");
 }
 
-/** Whether the alert has this meta attribute set to true, regardless of rules. */
+/** A meta attribute of the alert, regardless of rules. */
+export function alertOption(alert: Element, name: string): string | undefined {
+  return readOption(metaTarget({ element: alert, path: [...ALERTS, stepTo(alert)] }), name);
+}
+
 export function hasAlertFlag(alert: Element, name: string): boolean {
-  return isTrue(readOption(metaTarget({ element: alert, path: [...ALERTS, stepTo(alert)] }), name));
+  return isTrue(alertOption(alert, name));
 }
 
 export function findAlert(cib: Element, id: string): Element | Refused {
@@ -45,16 +53,22 @@ export function findAlert(cib: Element, id: string): Element | Refused {
 }
 
 export function addAlert(cib: Element, request: NewAlert): EditResult {
-  const { id, path, recipients, params, kinds, failuresOnly, outageEnds } = request;
+  const { id, path, recipients, params, kinds, heartbeat } = request;
+  const { failuresOnly = false, outageEnds = false, problems = false } = request;
   const refusal = refusedId(cib, id, "alert");
   if (refusal !== undefined) return refusal;
+  const conflict = selectionProblem({ hasKinds: kinds.length > 0, failuresOnly, outageEnds, problems, heartbeat });
+  if (conflict !== undefined) return { refused: conflict };
   if (failuresOnly && kinds.includes("attributes"))
     return { refused: "A change of an attribute is never a failure. Add a second alert for attributes." };
   if (outageEnds && !failuresOnly)
     return { refused: "Outages are sent only to an alert with --failures-only. Add it, or omit --outage-ends." };
 
-  const flags = [failuresOnly && FAILURES_ONLY, outageEnds && OUTAGE_ENDS];
-  const meta = flags.flatMap((name) => (name ? [[name, "true"] as const] : []));
+  const flags = [failuresOnly && FAILURES_ONLY, outageEnds && OUTAGE_ENDS, problems && PROBLEMS];
+  const meta = [
+    ...flags.flatMap((name) => (name ? [[name, "true"] as const] : [])),
+    ...(heartbeat === undefined ? [] : [[HEARTBEAT, heartbeat] as const]),
+  ];
   const fresh = idMaker(cib);
   const selected = kinds.map((kind) => element(`select_${kind}`));
   const created = element("alert", { id, path }, [

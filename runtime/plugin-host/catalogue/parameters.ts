@@ -2,6 +2,7 @@
 // parameters.
 
 import { Partial as PartialType, type TObject, type TSchema } from "typebox";
+import { Format } from "typebox/format";
 import { Value } from "typebox/value";
 import { MAXIMUM_DURATION_MS, renamesOf } from "../../../sdk/parameters.ts";
 import { given as defined, isRecord } from "../../kernel/objects.ts";
@@ -12,6 +13,9 @@ import { parseBoolean, tryParseJson } from "../../model/values/text.ts";
 import { stopSignal } from "../capabilities/signals.ts";
 import { PluginError } from "../plugin-error.ts";
 import { withBoundedPatterns } from "./patterns.ts";
+
+// A string parameter with `format: "json"` stays text, but must be valid JSON.
+Format.Set("json", (written) => tryParseJson(written) !== undefined);
 
 export interface ReadParameters {
   readonly values: Readonly<Record<string, unknown>>;

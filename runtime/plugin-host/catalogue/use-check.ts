@@ -6,6 +6,7 @@ import type { AgentMetadata } from "../../formats/agent-metadata.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { agentOf, readResource } from "../../model/cib/resources.ts";
 import {
   type Abilities,
@@ -26,6 +27,7 @@ import type { OcfName } from "../classes/installed-ocf-agents.ts";
 import { REMOTE_METADATA } from "../classes/remote-agent.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterProblem } from "./agent-schema.ts";
+import { checkSelections } from "./alert-check.ts";
 import { checkDeprecations } from "./deprecation-check.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
@@ -108,19 +110,29 @@ export async function checkUse(
   await checkFenceAgents(cib, fenceAgents, checking);
 
   for (const found of foundNamed(survey, "alert")) {
-    const { element, place } = found;
     await pace();
-    const name = KINDS.alert.usedBy(element);
-    const manifest = name === undefined ? undefined : await lookup({ kind: "alert", name });
-    if (typeof manifest === "string") problems.add("warning", "plugin-missing", place, manifest);
-    else if (manifest !== undefined) {
-      const recipients = childrenNamed(element, "recipient").map((recipient) => ({ element: recipient }));
-      checkDeprecations(found, [found, ...recipients], manifest, checking);
-      checkAlertSafety(found, manifest, checking);
-    }
+    await checkAlert(found, lookup, checking);
   }
 
   return problems.list();
+}
+
+/** Of the parameters, only the values are checked. A node reports unknown and missing ones in its status. */
+async function checkAlert(found: Found, lookup: Lookup, checking: CheckState & SafetyCheck): Promise<void> {
+  const { element, place } = found;
+  const name = KINDS.alert.usedBy(element);
+  const manifest = name === undefined ? undefined : await lookup({ kind: "alert", name });
+  if (typeof manifest === "string") checking.problems.add("warning", "plugin-missing", place, manifest);
+  checkSelections(found, typeof manifest === "string" ? undefined : manifest, checking);
+  if (typeof manifest !== "object") return;
+
+  const recipients = childrenNamed(element, "recipient").flatMap((one) => checking.survey.byId.get(idOf(one)) ?? []);
+  const owners = [found, ...recipients];
+  const declared = usedPlugin("alert", manifest);
+  const isOther = (parameter: string): boolean => !declared.names.includes(parameter);
+  await checkParameters(found, owners, { ...declared, isOther, missing: () => [] }, checking);
+  checkDeprecations(found, owners, manifest, checking);
+  checkAlertSafety(found, manifest, checking);
 }
 
 /**

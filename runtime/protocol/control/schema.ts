@@ -141,6 +141,8 @@ const alertTestResultSchema = closed({
   path: Type.String(),
   recipient: Type.Optional(Type.String()),
   problem: Type.Optional(Type.String()),
+  /** The test was sent by a protocol that has no acknowledgement. */
+  unconfirmed: Type.Optional(Type.Boolean()),
 });
 
 export const API = {

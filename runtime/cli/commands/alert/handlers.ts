@@ -17,6 +17,8 @@ export interface AlertFlags extends ChangeOptions, IfMissing {
   readonly about?: readonly AlertKind[];
   readonly failuresOnly?: true;
   readonly outageEnds?: true;
+  readonly problems?: true;
+  readonly heartbeat?: string;
   readonly param?: readonly string[];
   readonly force?: true;
 }
@@ -25,10 +27,10 @@ export async function listAlerts(io: CliIo, options: SessionOptions): Promise<vo
   const alerts = await withClient(io, options, library.listAlerts);
   if (options.json) return io.out(`${JSON.stringify(alerts)}\n`);
   if (alerts.length === 0) return io.out("There are no alerts: nobody is notified of events.\n");
-  const rows = alerts.map(({ id, path, about, to, failuresOnly }) => [
+  const rows = alerts.map(({ id, path, about, to, failuresOnly, problems, heartbeat }) => [
     id,
     path,
-    aboutText(about, failuresOnly === true),
+    `${problems ? "problems" : aboutText(about, failuresOnly === true)}${heartbeat ? `, heartbeat every ${heartbeat}` : ""}`,
     to.join(", "),
   ]);
   io.out(`${formatTable(io, rows)}\n`);
@@ -40,20 +42,22 @@ function aboutText(about: readonly string[], failuresOnly: boolean): string {
 }
 
 export async function createAlert(io: CliIo, options: AlertFlags, id: string, agent: string): Promise<void> {
-  const { to: recipients, about: kinds, force, failuresOnly, outageEnds, ifMissing } = options;
+  const { to: recipients, about: kinds, force, failuresOnly, outageEnds, problems, heartbeat, ifMissing } = options;
   const parameters = readPairs("--param", options.param);
-  const alert = { id, agent, parameters, ...given({ recipients, kinds, force, failuresOnly, outageEnds, ifMissing }) };
+  const selection = given({ kinds, failuresOnly, outageEnds, problems, heartbeat });
+  const alert = { id, agent, parameters, ...selection, ...given({ recipients, force, ifMissing }) };
   await runChange(io, options, (session) => library.createAlert(session, alert));
 }
 
 export async function sendTest(io: CliIo, options: SessionOptions, id: string): Promise<void> {
   const { sent, node } = await withClient(io, options, (session) => library.testAlert(session, id));
   const isGood = sent.length > 0 && sent.every(({ problem }) => problem === undefined);
-  const lines = sent.map(({ recipient, path, problem }) => {
+  const lines = sent.map(({ recipient, path, problem, unconfirmed }) => {
     const to = recipient ?? path;
-    return problem === undefined
-      ? `${to} accepted the test from ${node}.`
-      : `${to} did not accept the test from ${node}: ${problem}`;
+    if (problem !== undefined) return `${to} did not accept the test from ${node}: ${problem}`;
+    return unconfirmed
+      ? `The test was sent to ${to} from ${node}. Nothing confirms that it has arrived, so look for it there.`
+      : `${to} accepted the test from ${node}.`;
   });
   if (options.json) io.out(`${JSON.stringify({ ok: isGood, node, sent })}\n`);
   else io.out(asLines([...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])]));

@@ -231,9 +231,9 @@ test("syslog reaches a real server over TCP and UDP, and detects a missing TCP s
     call({ path: "systole:syslog", parameters: { address: "127.0.0.1", port: `${port}`, transport } });
   const message =
     /<28>1 2026-01-04T15:07:09\.003Z node1 systole - resource \[meta sequenceId="3"\] example: monitor of web/;
-  assert.deepEqual(await log(bound.port, "tcp"), { outcome: "done" });
+  assert.deepEqual(await log(bound.port, "tcp"), { outcome: "done", isUnconfirmed: true });
   assert.match(await whole, new RegExp(`^\\d+ ${message.source}`));
-  assert.deepEqual(await log(datagrams.address().port, "udp"), { outcome: "done" });
+  assert.deepEqual(await log(datagrams.address().port, "udp"), { outcome: "done", isUnconfirmed: true });
   assert.match(await datagram, message);
   datagrams.close();
   streams.close();
@@ -357,7 +357,7 @@ test("systole plugin describe finds it by each of its names", async () => {
     const [found] = await host.describe(name);
     assert.equal(found?.kind, "alert");
     assert.equal(found?.reference, "systole:webhook");
-    assert.deepEqual(found?.verbs, ["deliver"]);
+    assert.deepEqual(found?.verbs, ["deliver", "notify"]);
     assert.equal(found?.trust, "sandboxed");
   }
   assert.deepEqual(await host.describe("stonith:systole:webhook"), []);
