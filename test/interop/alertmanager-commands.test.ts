@@ -21,7 +21,7 @@ const fileIn = (name: string): string => PAGE.split(`<!-- file: ${name} -->`)[1]
 
 test("recipients of problems are added, listed, exported and tested", { skip }, async (t) => {
   const manager = await Alertmanager.start(t, { route: { group_wait: "30s" } });
-  const cluster = await Cluster.create(t, { count: 1 });
+  const cluster = await Cluster.create(t, { nodes: 1 });
   await cluster.startAll();
   const [node] = cluster.nodes;
   assert.ok(node);
