@@ -342,7 +342,14 @@ const LOGS = { address: "192.0.2.9", port: 601 };
 
 testAlertSink(syslog, {
   parameters: LOGS,
-  world: () => createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": () => {} } }),
+  world: () =>
+    createFakeWorld({
+      servers: {
+        "192.0.2.9:601": async ({ read }) => {
+          while (await read());
+        },
+      },
+    }),
 });
 testAlertSink(syslog, {
   parameters: { address: "2001:db8::9", port: 514, transport: "udp" },

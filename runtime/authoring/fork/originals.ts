@@ -169,7 +169,7 @@ export const ORIGINALS: Readonly<Record<PluginKind, Readonly<Record<string, Orig
     syslog: {
       setup: [
         'parameters: { address: "192.0.2.9", port: 601 }',
-        'world: () => createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": () => {} } })',
+        'world: () => createFakeWorld({ servers: { "192.0.2.9:601": async ({ read }) => { while (await read()); } } })',
       ],
     },
     webhook: {
