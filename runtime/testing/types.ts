@@ -3,12 +3,13 @@
 
 import type { Configuration } from "systole/config";
 import type {
+  AlertSinkSpec,
   AnyResourceAgentSpec,
   ArbiterSpec,
   FenceDeviceSpec,
+  NoticeSinkSpec,
   Plugin,
   ResourceReport,
-  SinkSpec,
   UnknownState,
 } from "../../sdk/mod.ts";
 import type { FakeWorld, TruthfulService, TruthfulWorld } from "../../sdk/testing/mod.ts";
@@ -42,7 +43,7 @@ export interface Fencing {
 
 /** An alert sink under test. */
 export interface Recipient {
-  readonly sink: Plugin<"alert", SinkSpec>;
+  readonly sink: Plugin<"alert", AlertSinkSpec | NoticeSinkSpec>;
   /** Sends problems to `notify` instead of events to `deliver`, as `systole alert add --problems`. */
   readonly problems?: boolean;
   readonly parameters?: Readonly<Record<string, unknown>>;

@@ -2,12 +2,13 @@
 
 import type {
   Alert,
+  AlertSinkSpec,
   AttributeAlert,
   DroppedAlert,
   FencingAlert,
   NodeAlert,
+  NoticeSinkSpec,
   ResourceAlert,
-  SinkSpec,
 } from "../alert.ts";
 import type { Heartbeat, Notice, ProblemNotice } from "../notice.ts";
 import type { Plugin } from "../plugin.ts";
@@ -159,7 +160,7 @@ function oppositesOf({ node, fencing, resource }: ExampleAlerts): Alert[] {
 
 /** Runs the conformance scenarios of an alert sink and returns the report. */
 export async function conformAlertSink(
-  sink: Plugin<"alert", SinkSpec>,
+  sink: Plugin<"alert", AlertSinkSpec | NoticeSinkSpec>,
   setup: AlertSinkSetup,
 ): Promise<ConformanceReport> {
   const loaded = await loadAsNode(sink, sink.spec.deliver ?? sink.spec.notify);
@@ -189,7 +190,7 @@ export async function conformAlertSink(
 }
 
 /** Registers one test per conformance rule of an alert sink. */
-export function testAlertSink(sink: Plugin<"alert", SinkSpec>, setup: AlertSinkSetup): void {
+export function testAlertSink(sink: Plugin<"alert", AlertSinkSpec | NoticeSinkSpec>, setup: AlertSinkSetup): void {
   registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, (overrides) =>
     conformAlertSink(sink, { ...setup, ...overrides }),
   );
