@@ -60,6 +60,7 @@ import type { RemoteKeys } from "./node/remote/keys.ts";
 import { Run } from "./node/restarts.ts";
 import { serveLogLevel } from "./node/rpc/log-level.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
+import { ProblemFile } from "./node/store/problem-file.ts";
 import { openStore, STORE_DIRECTORY } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
@@ -142,12 +143,18 @@ async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promis
       ...config,
       warn: (text) => parts.log.write("error", text, { code: "tickets-unsaved" }),
     });
-    closers.push(async () => void (await ticketFile.flush()));
+    const problemFile = new ProblemFile({
+      ...config,
+      warn: (text) => parts.log.write("warn", text, { code: "problems-unsaved" }),
+    });
+    closers.push(async () => void (await Promise.all([ticketFile.flush(), problemFile.flush()])));
     const start = {
       incarnation: directory.incarnation,
       startedEpochMs,
       ticketFile,
       tickets: await ticketFile.load(),
+      problemFile,
+      problems: await problemFile.load(),
       startedMs,
     };
     return { log: parts.log, close, restart, ...(await assemble(config, keys, start, parts, closers)) };
@@ -424,7 +431,14 @@ async function assemble(
   const served = { ...shared, observers, host, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
-  const reporting = await attachObservers({ ...served, ...remotes, machine, secrets, report });
+  const reporting = await attachObservers({
+    ...served,
+    ...remotes,
+    machine,
+    secrets,
+    report,
+    problemFile: start.problemFile,
+  });
   // Plugins still emit events while they close.
   closers.push(() => observers.close({ except: "log" }));
 

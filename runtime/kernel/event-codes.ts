@@ -213,6 +213,7 @@ export const EVENT_CODES = [
   "store-tail",
   "not-announced",
   "tickets-unsaved",
+  "problems-unsaved",
 ] as const;
 
 /** A code that this release gives an event. One that is read from a file or from another node is any string. */

@@ -54,6 +54,8 @@ export const FEATURES = {
   failingSinks: 9,
   /** A coordinator retries failed starts, and keeps their records current. */
   retries: 9,
+  /** A node keeps the list of problems, and tells its own. It does not ask for the `faults` of its peers. */
+  problemList: 9,
   /** The cause `name` in the result of a preflight check on a remote node. */
   nameCauses: 9,
   /** A node serves the journal of a unit with the output of its resource. */

@@ -23,6 +23,7 @@ import { sha256Hex } from "./planner/digests.ts";
 import type { Planner } from "./planner/planner.ts";
 import { timedSchedule } from "./planner/plans.ts";
 import { nodesFor } from "./remote/placement.ts";
+import type { ProblemFile } from "./store/problem-file.ts";
 import type { StoreInitial } from "./store/store.ts";
 import type { TicketFile } from "./store/ticket-file.ts";
 
@@ -31,6 +32,8 @@ export interface NodeStart {
   readonly startedEpochMs: number;
   readonly ticketFile: TicketFile;
   readonly tickets: TicketSnapshot | undefined;
+  readonly problemFile: ProblemFile;
+  readonly problems: NodeMachineConfig["problems"];
   /** Monotonic. */
   readonly startedMs: number;
 }
@@ -70,6 +73,7 @@ export function createMachine(
       recorded: recordedResources(config.stateDirectory),
       ...parts,
       tickets: start.tickets,
+      problems: start.problems,
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,

@@ -19,7 +19,7 @@ import { Waiters } from "../os/waiters.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
 import type { PluginCall } from "../services/calls.ts";
-import type { CoordinatorRequest, NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
+import type { CoordinatorRequest, ForAlerts, NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import type { UntimedEvent } from "../services/node-events.ts";
@@ -243,7 +243,7 @@ export class NodeHost {
   }
 
   /** Passes an observer's finding to the alerts. */
-  announce(finding: Extract<NodeInput, { type: "risk" | "outages" | "unseen-loss" }>): void {
+  announce(finding: ForAlerts): void {
     this.#driver.input(finding);
   }
 
@@ -340,6 +340,8 @@ export class NodeHost {
     if (effect.type === "operation-result") this.#notify((listener) => listener.result?.(effect.result));
     if (effect.type === "disturbing-plan") this.#notify((listener) => listener.planned?.(effect));
     if (effect.type === "find-outages") this.#notify((listener) => listener.outagesWanted?.(effect));
+    if (effect.type === "find-problems") this.#notify((listener) => listener.problemsWanted?.(effect.id));
+    if (effect.type === "save-problems") this.#notify((listener) => listener.problemsChanged?.(effect.entries));
   }
 
   #cibChanged(cib: Element): void {

@@ -8,6 +8,7 @@ import { createController, unlessAborted } from "../os/deadline.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
 import { type Log, redactOrWithhold, stackOf } from "../os/log.ts";
 import type { RpcMethod, RpcParams, RpcResult } from "../protocol/peer/rpc.ts";
+import type { ProblemEntry } from "../services/alerts/problems/list.ts";
 import type { PluginOutcome, ResourceIdentity } from "../services/calls.ts";
 import type { DisturbingPlan, OutageQuery, OwnEvent } from "../services/messages.ts";
 import type { Boundary, Guarded } from "../services/observers.ts";
@@ -34,6 +35,9 @@ export interface ObserverListener {
   attribute?(name: string, value: string | null): void;
   planned?(plan: DisturbingPlan): void;
   outagesWanted?(query: OutageQuery): void;
+  problemsWanted?(id: number): void;
+  /** The list of problems has changed. */
+  problemsChanged?(entries: readonly ProblemEntry[]): void;
 }
 
 export interface ObserversDeps {

@@ -109,11 +109,12 @@ export type AlertCall = {
   readonly id: number;
   readonly sink: AlertSink;
   readonly timeoutMs: number;
-} & (
+} & AlertWork;
+
+export type AlertWork =
   | { readonly verb: "deliver"; readonly alert: Alert; readonly notice?: never }
   | { readonly verb: "notify"; readonly alert?: never; readonly notice: Notice }
-  | { readonly verb: "check"; readonly alert?: never; readonly notice?: never }
-);
+  | { readonly verb: "check"; readonly alert?: never; readonly notice?: never };
 
 /** What a sink takes: it has `deliver`, it has `notify`, and it asks for `reminders`. */
 export interface SinkAbilities {

@@ -118,6 +118,7 @@ export class Components {
       timeZoneOffsetMinutes,
       nextCallId,
       isIdle: () => this.controller.transition === undefined,
+      problems: config.problems,
       ...given({ cluster: config.cluster }),
     });
 

@@ -6,6 +6,9 @@ import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
+import type { ProblemQuery, ProblemsFound } from "./alerts/problems/findings.ts";
+import type { SaveProblems } from "./alerts/problems/list.ts";
+import type { Assessed } from "./alerts/problems/risks.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, RequestVerb, ResourceIdentity } from "./calls.ts";
 import type { SaveFencingMemory } from "./fencer/memory.ts";
 import type { DevicesInUse } from "./fencer/types.ts";
@@ -142,10 +145,12 @@ export interface CrashNotice {
   readonly incarnation: Incarnation;
 }
 
+/** What observers find out for the alerts. */
+export type ForAlerts = Assessed | OutagesFound | ProblemsFound | UnseenLoss;
+
 export type NodeInput =
   | Tick
-  | OutagesFound
-  | UnseenLoss
+  | ForAlerts
   | PlanResponse
   | AgentsWoken
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
@@ -178,11 +183,6 @@ export type NodeInput =
     }
   /** Asks the arbiter now. */
   | { readonly type: "check-arbiter" }
-  /** From the readiness assessment, for the alerts. */
-  | {
-      readonly type: "risk";
-      readonly change: { readonly atRisk: boolean; readonly isPlanned?: boolean; readonly text: string };
-    }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND). */
   | { readonly type: "start-override" }
   /** Graceful shutdown: move the resources away, leave the view, exit. */
@@ -224,6 +224,8 @@ export type NodeEffect =
   | WakeAgents
   | DisturbingPlan
   | OutageQuery
+  | ProblemQuery
+  | SaveProblems
   /** Reboots the machine at once, because the others count it as off. */
   | { readonly type: "panic"; readonly text: string }
   /** Tells the network thread to leave the view; `exit` follows. */

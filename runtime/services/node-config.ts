@@ -5,6 +5,7 @@ import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { RestartReport } from "../model/fencing/restarts.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
+import type { ProblemEntry } from "./alerts/problems/list.ts";
 import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 import type { FencingMemory } from "./fencer/memory.ts";
@@ -50,6 +51,8 @@ export interface NodeMachineConfig {
   readonly fencingMemory?: FencingMemory | undefined;
   /** The tickets that the last incarnation has saved. */
   readonly tickets?: TicketSnapshot | undefined;
+  /** The list of problems that the last incarnation has saved. */
+  readonly problems?: readonly ProblemEntry[] | undefined;
   /** This node's release, for the status. */
   readonly version?: string | undefined;
   /** The wall clock at the start; updated by the input `wall-clock`. */

@@ -5,6 +5,7 @@ import type { Machine } from "../kernel/machine.ts";
 import type { ChainPosition } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
+import type { ProblemEntry } from "./alerts/problems/list.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import type { DistrustedDevice } from "./fencer/trust.ts";
@@ -51,6 +52,8 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly isCrowded: boolean;
   /** Messages about failing alert recipients. */
   readonly alertProblems: readonly string[];
+  /** The list of the problems that have been announced. */
+  readonly problemEntries: readonly ProblemEntry[];
   /** The paths of the alerts with a failing recipient. */
   readonly failingSinks: readonly string[];
   plannedWork(epochMs: number): ClusterStatus["plannedWork"];

@@ -25,7 +25,15 @@ import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { type DistrustedDevice, formatDistrust } from "./fencer/trust.ts";
 import type { FenceRecord } from "./fencer/types.ts";
-import type { AgentRequest, ClusterEvent, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
+import type {
+  AgentRequest,
+  ClusterEvent,
+  ForAlerts,
+  Message,
+  NodeEffect,
+  NodeInput,
+  ServiceMessage,
+} from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
@@ -184,6 +192,10 @@ class ClusterNode implements NodeMachine {
     return this.#router.alerts.problems;
   }
 
+  get problemEntries(): NodeMachine["problemEntries"] {
+    return this.#router.alerts.problemEntries;
+  }
+
   get failingSinks(): readonly string[] {
     return this.#router.alerts.failingSinks;
   }
@@ -319,13 +331,11 @@ class ClusterNode implements NodeMachine {
 
   /** Passes on an input that concerns only one service. */
   #forward(
-    input: Extract<
-      NodeInput,
-      { type: "risk" | "outages" | "unseen-loss" | "check-arbiter" | "planned" | "agents-woken" | "watched" }
-    >,
+    input: ForAlerts | Extract<NodeInput, { type: "check-arbiter" | "planned" | "agents-woken" | "watched" }>,
   ): void {
     switch (input.type) {
-      case "risk":
+      case "assessed":
+      case "problems":
       case "outages":
       case "unseen-loss":
         this.#router.post({ part: "alerts", input });

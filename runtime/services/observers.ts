@@ -5,6 +5,7 @@
 import { assert } from "../kernel/assert.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
+import { type ProblemEntry, ProblemList } from "./alerts/problems/list.ts";
 import { LoopDetector } from "./controller/loops/detector.ts";
 
 /** An observer behind the fault boundary. All access goes through `run`. */
@@ -28,7 +29,12 @@ const NO_BOUNDARY: Boundary = {
 
 export interface MachineObservers {
   readonly loops: Guarded<LoopDetector>;
-  alerts(config: Omit<AlertsConfig, "nextSequence">): GuardedAlerts;
+  /** `problems`: the list that the last incarnation has saved. */
+  alerts(
+    config: Omit<AlertsConfig, "nextSequence" | "problemList"> & {
+      readonly problems?: readonly ProblemEntry[] | undefined;
+    },
+  ): GuardedAlerts;
 }
 
 export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
@@ -38,7 +44,11 @@ export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
 
   return {
     loops: boundary.attach("loop-detector", () => new LoopDetector()),
-    alerts: (config) => new GuardedAlerts(boundary.attach("alerts", () => new Alerts({ ...config, nextSequence }))),
+    alerts({ problems, ...config }) {
+      const problemList = new ProblemList(problems);
+      const start = () => new Alerts({ ...config, nextSequence, problemList });
+      return new GuardedAlerts(boundary.attach("alerts", start), problemList);
+    },
   };
 }
 
@@ -51,13 +61,19 @@ const STATE_INPUTS: readonly AlertsInput["type"][] = ["wall-clock", "standing", 
 /** The alerts as a component of the node. While disabled, they have no effect and no deadline, and delay no exit. */
 export class GuardedAlerts {
   readonly #alerts: Guarded<Alerts>;
+  readonly #problemList: ProblemList;
   readonly #state = new Map<AlertsInput["type"], Parameters<Alerts["step"]>>();
   /** The instances that have received the state inputs. A restarted instance catches up in its first step. */
   readonly #informed = new WeakSet<Alerts>();
   #steppedMs: number | undefined;
 
-  constructor(alerts: Guarded<Alerts>) {
+  constructor(alerts: Guarded<Alerts>, problemList: ProblemList) {
     this.#alerts = alerts;
+    this.#problemList = problemList;
+  }
+
+  get problemEntries(): readonly ProblemEntry[] {
+    return this.#problemList.entries;
   }
 
   get busy(): boolean {

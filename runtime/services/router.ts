@@ -393,6 +393,7 @@ export class Router extends Components {
 
   #fromAlerts(effect: AlertsEffect): void {
     if (effect.type === "event") this.#deps.report(effect.event);
+    else if (effect.type === "send") this.#deps.send(effect.to, effect.message);
     else this.#deps.emit(effect);
   }
 

@@ -65,6 +65,9 @@ export class ServiceMessages {
       case "node-files":
         this.#router.post({ part: "roster", input: { ...message, from } });
         break;
+      case "problem-entries":
+        this.#router.post({ part: "alerts", input: message });
+        break;
       case "reset":
         this.#router.post({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
         break;

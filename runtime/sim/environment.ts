@@ -6,6 +6,8 @@ import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, LogSnapshot } from "../kernel/messages.ts";
 import type { SbdSlotOrder } from "../kernel/watchdog/types.ts";
+import type { Findings } from "../services/alerts/problems/findings.ts";
+import type { ProblemEntry } from "../services/alerts/problems/list.ts";
 import type {
   AgentCall,
   AgentOutcome,
@@ -80,6 +82,10 @@ export interface SimMachine extends NodeFacts {
   saveTickets?(snapshot: TicketSnapshot): void;
   /** If absent, the memory of fencing does not survive the process. */
   saveFencingMemory?(memory: FencingMemory): void;
+  /** If absent, the list of problems does not survive the process. */
+  saveProblems?(entries: readonly ProblemEntry[]): void;
+  /** If absent, no recipient gets a notice. */
+  findProblems?(respond: (findings: Findings) => void): void;
   switchPower(power: "on" | "off", why: string): void;
   /** `clean`: the process left the cluster first. */
   processEnds(clean: boolean, why: string): void;

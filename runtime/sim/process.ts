@@ -305,6 +305,12 @@ export class Process implements ProcessFacts {
       case "find-outages":
         this.input({ type: "outages", cib: effect.cib, outages: runToCompletion(findOutages(effect)) });
         return;
+      case "save-problems":
+        this.#computer.saveProblems?.(effect.entries);
+        return;
+      case "find-problems":
+        this.#computer.findProblems?.((findings) => this.input({ type: "problems", id: effect.id, ...findings }));
+        return;
       case "disturbing-plan":
         return;
       case "leave":

@@ -69,7 +69,14 @@ export const AREAS = {
   reports: {
     paths:
       /advice\/|observer|availab|readiness|preflight|stray-c|strays|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
-    gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
+    gate: [
+      "process/observers",
+      "process/alerts",
+      "process/metrics",
+      "process/readiness",
+      "process/availability",
+      "interop/alert-pages",
+    ],
   },
   operation: {
     paths:

@@ -6,6 +6,8 @@ import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
 import type { RestartReport } from "../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
+import type { Findings } from "../../runtime/services/alerts/problems/findings.ts";
+import type { ProblemEntry } from "../../runtime/services/alerts/problems/list.ts";
 import type { ResourceIdentity } from "../../runtime/services/calls.ts";
 import { attributesToInherit } from "../../runtime/services/controller/maintenance/restarted.ts";
 import type { FencingMemory } from "../../runtime/services/fencer/memory.ts";
@@ -73,6 +75,9 @@ export class Computer implements NodeFacts {
   restart: RestartReport | undefined;
   #runLog: RunLog | undefined;
   fencingMemory: FencingMemory | undefined;
+  problems: readonly ProblemEntry[] = [];
+  /** Set by a world that has a pager. */
+  findProblems?: (respond: (findings: Findings) => void) => void;
   tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
@@ -197,6 +202,10 @@ export class Computer implements NodeFacts {
 
   saveFencingMemory(memory: FencingMemory): void {
     this.fencingMemory = memory;
+  }
+
+  saveProblems(entries: readonly ProblemEntry[]): void {
+    this.problems = entries;
   }
 
   saveTickets(snapshot: TicketSnapshot): void {

@@ -158,6 +158,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--nodes 2|3] [--minutes N] [--seed N] [--faults NAME[+NAME],...] [--recovery-seconds N]",
     run: async (options) => (await import("./unattended/unattended.ts")).unattended(options),
   },
+  pages: {
+    options: "[--nodes 2|3] [--scenarios NAME,...]",
+    run: async (options) => (await import("./unattended/pages.ts")).pages(options),
+  },
   plans: {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),

@@ -12,6 +12,7 @@ const OBSERVERS = [
   "advice/history/recorder/",
   "advice/history/witness/",
   "advice/metrics/",
+  "advice/paging/",
   "advice/standbys/rounds/",
   "api/observers/",
   "api/placement-reasons.ts",

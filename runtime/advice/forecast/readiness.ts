@@ -3,7 +3,7 @@
 
 import { append } from "../../kernel/objects.ts";
 import { named, type StyledText } from "../../model/status/format.ts";
-import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
+import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { formatRoughDuration } from "../../model/values/duration.ts";
 
 const MAX_LOSSES_SHOWN = 4;
@@ -18,11 +18,6 @@ export const NOT_ASSESSED: Readiness = {
   losses: [],
   faults: [],
 };
-
-/** Identifies a fault across assessments. Its command is included because only that names the resource. */
-export function faultKey({ code, node, command }: Fault): string {
-  return `${code} ${node} ${command}`;
-}
 
 /**
  * The lines for the verdict. `survives` comes with the age of its checks. Any other verdict comes with the reasons of

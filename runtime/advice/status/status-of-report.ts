@@ -87,6 +87,12 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   };
 }
 
+/** The problems that only the reporting node can see. */
+export function ownProblems(report: StatusReport): Problem[] {
+  const ofPeers = report.transport.peers.flatMap((peer) => peerProblems(report, peer));
+  return [...daemonProblems(report), ...ofPeers, ...pluginProblems(report)];
+}
+
 /** Why a node that has no view yet lacks quorum. Until its first view, the quorum in its CIB says nothing. */
 function reasonWithoutView({ standing, node, transport }: StatusReport): string | undefined {
   if (standing !== undefined) return undefined;

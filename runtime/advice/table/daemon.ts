@@ -11,6 +11,11 @@ export const DAEMON = {
     meaning: "The node has not joined the cluster yet.",
     describe: () => withFix("This node has not joined the cluster yet"),
   },
+  "not-assessed": {
+    severity: "expected",
+    meaning: "The node has had no readiness assessment since it started. Only `status --check` says so.",
+    describe: () => ({ title: "It has not been checked yet whether the services could fail over" }),
+  },
   "clock-jumped": {
     severity: "warning",
     meaning: "The node's clock has jumped, so it waits until the others confirm it.",

@@ -20,9 +20,10 @@ import type { EventQuery } from "../../protocol/peer/events.ts";
 import type { OwnEvent } from "../../services/messages.ts";
 import { observeLifetimes } from "./lifetimes.ts";
 import { observePreflights, type PreflightObserverDeps } from "./preflights.ts";
+import { observeProblems, type ProblemObserverDeps } from "./problems.ts";
 import { ReadinessService, type ReadinessServiceDeps } from "./readiness.ts";
 
-interface ReportingDeps extends PreflightObserverDeps, ReadinessServiceDeps {
+interface ReportingDeps extends PreflightObserverDeps, ProblemObserverDeps, ReadinessServiceDeps {
   readonly observers: Observers;
   readonly log: Log;
   /** The clients of the control API listen here. */
@@ -45,6 +46,8 @@ export async function attachObservers(deps: ReportingDeps) {
   const explanations = observers.attach("explanations", (scope) => observePlans(scope, deps));
   const preflights = observers.attach("preflights", (scope) => observePreflights(scope, deps));
   const readiness = observers.attach("readiness", (scope) => new ReadinessService(scope, deps));
+  const assessment = () => readiness.run(({ current }) => current) ?? NOT_ASSESSED;
+  observers.attach("problems", (scope) => observeProblems(scope, deps, assessment));
   observers.attach("lifetimes", (scope) => observeLifetimes(scope, deps));
 
   const recorder = new Recorder({
@@ -62,7 +65,7 @@ export async function attachObservers(deps: ReportingDeps) {
   return {
     availability: (sinceEpochMs: number) =>
       availability.ask(async (opened) => recordSince(await (await opened).read(), sinceEpochMs)),
-    readiness: () => readiness.run(({ current }) => current) ?? NOT_ASSESSED,
+    readiness: assessment,
     devicesRead: () => readiness.ask((service) => service.devicesRead()).catch(() => undefined),
     preflightAgeMs: () => preflights.run(({ ageMs }) => ageMs()) ?? 0,
     refreshPreflights: (asksScripts: boolean) =>

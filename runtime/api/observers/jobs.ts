@@ -5,6 +5,8 @@ import { assess } from "../../advice/forecast/assess.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { metricSteps } from "../../advice/metrics/metrics.ts";
 import type { Counts } from "../../advice/metrics/statistics.ts";
+import { findingsOf, type OwnProblems } from "../../advice/paging/findings.ts";
+import { stepsOfReport } from "../../advice/status/status-of-report.ts";
 import { planChange } from "../../client/change/plan.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
@@ -15,6 +17,7 @@ import { SLICE_MS } from "../../os/concurrency.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { findOutages } from "../../services/alerts/outages.ts";
+import type { Findings } from "../../services/alerts/problems/findings.ts";
 import type { OutageQuery } from "../../services/messages.ts";
 import { disturbances, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { placementsOf } from "../placement-reasons.ts";
@@ -39,6 +42,7 @@ const JOBS = {
     assessed?: StatusReport["readiness"],
   ) => metricSteps({ ...report, cib }, counts, record, assessed),
   outages: (cib: Element, query: WithoutCib<OutageQuery>) => findOutages({ ...query, cib }, localZone),
+  problems,
   consequences,
   causes: (cib: Element, epochMs: number) => explain(cib, epochMs, disturbances),
   why: (cib: Element, epochMs: number, resource: string) =>
@@ -54,6 +58,12 @@ export type JobResult<Name extends JobName> =
 export interface Job<Name extends JobName = JobName> {
   readonly name: Name;
   readonly params: JobParams<Name>;
+}
+
+function* problems(cib: Element, report: WithoutCib<StatusReport>, members: readonly OwnProblems[]): Steps<Findings> {
+  const status = yield* stepsOfReport({ ...report, cib });
+  yield;
+  return findingsOf(cib, status, members);
 }
 
 /** What the cluster would do because of a change, as the lines of a preview. */

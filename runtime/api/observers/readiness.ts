@@ -2,21 +2,20 @@
 // The coordinator computes it, and sends it to all members. A fault is a problem that endangers a failover.
 //
 // The parts are in advice/forecast/assessment/. The assessor decides when to compute, and the board holds the latest
-// result on each node. Confirmations hold back a new fault until it has lasted. The handover fetches the faults that
-// other members know, and announcements turn changes into alerts.
+// result on each node. Confirmations hold back a new fault until it has lasted. The alerts keep the faults in their list
+// of problems, from which they return after a restart.
 
-import { Announcements } from "../../advice/forecast/assessment/announcements.ts";
 import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
 import { ReadinessBoard } from "../../advice/forecast/assessment/board.ts";
 import type { Confirmations } from "../../advice/forecast/assessment/confirmations.ts";
-import { Handover } from "../../advice/forecast/assessment/handover.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
+import { FAULTS } from "../../advice/table/failover.ts";
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { privateNameRedactor } from "../../model/records/preflight/private-names.ts";
 import { hasRunningRetry } from "../../model/records/retries.ts";
-import { type Fault, MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
+import { faultKey, MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
@@ -25,8 +24,12 @@ import type { ObserverScope } from "../../node/observers.ts";
 import { collectObservations } from "../../node/rpc/observations.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Publication } from "../../protocol/peer/readiness.ts";
+import { knownFaults, type ProblemEntry } from "../../services/alerts/problems/list.ts";
 import { fencingBoard } from "../fencing-board.ts";
 import type { JobRunner } from "./job-runner.ts";
+
+/** The codes of the faults that planned work is expected to cause. */
+const EXPECTED = Object.entries(FAULTS).flatMap(([code, row]) => ("followsPlannedWork" in row ? code : []));
 
 export interface ReadinessServiceDeps {
   readonly host: NodeHost;
@@ -42,11 +45,11 @@ export class ReadinessService {
   readonly #deps: ReadinessServiceDeps;
   readonly #board: ReadinessBoard;
   readonly #assessor: Assessor;
-  readonly #announcements = new Announcements();
-  readonly #handover: Handover;
   readonly #scope: ObserverScope;
   /** Only on the node that assesses. */
   #confirmations: Confirmations | undefined;
+  /** Identifies the faults that the list of problems had at the last look. */
+  #listed = "";
 
   constructor(scope: ObserverScope, deps: ReadinessServiceDeps) {
     const { host, config } = deps;
@@ -67,13 +70,10 @@ export class ReadinessService {
       dueInMs: () => this.#confirmations?.dueInMs,
       onError: scope.fail,
     });
-    this.#handover = new Handover({
-      ask: async (member) => (await host.rpc.call(member, "faults", {}))?.faults,
-      adopt: (faults) => this.#adopt(faults),
-    });
     scope.onClose(() => this.#close());
 
     scope.serve(host.rpc, "readiness", (publication) => this.#receive(publication));
+    // Only nodes below `FEATURES.problemList` ask this.
     scope.serve(host.rpc, "faults", () => ({ faults: this.#board.faults }));
     scope.serve(host.rpc, "reassess", async () => {
       await this.#assessor.pollSoon();
@@ -83,10 +83,10 @@ export class ReadinessService {
       changed: () => {
         if (this.#responsibleNode() !== config.self.id) this.#confirmations = undefined;
         if (this.#board.track()) this.#assessor.outdated();
-        this.#trackMembers();
       },
+      problemsChanged: (entries) => this.#adopt(entries) && deps.onChange(),
     });
-    this.#trackMembers();
+    this.#adopt(host.machine.problemEntries);
     this.#assessor.outdated();
   }
 
@@ -116,29 +116,22 @@ export class ReadinessService {
     return standing?.established === true ? standing.coordinator : undefined;
   }
 
-  #trackMembers(): void {
-    const { host, config } = this.#deps;
-    const peers = host.standing?.view.members.filter(({ id }) => id !== config.self.id) ?? [];
-    this.#scope.run(() => this.#handover.track(peers));
-  }
-
-  /**
-   * Takes over the faults that another member knows. A node other than the coordinator ignores them if it has a current
-   * assessment, because the coordinator has asked every member itself.
-   */
-  #adopt(faults: readonly Fault[]): void {
-    const isResponsible = this.#responsibleNode() === this.#deps.config.self.id;
-    if ((!isResponsible && this.current.isCurrent) || !this.#board.adopt(faults)) return;
+  /** Takes over the faults of the list of problems. Returns whether they are news. */
+  #adopt(entries: readonly ProblemEntry[]): boolean {
+    const faults = knownFaults(entries);
+    const before = this.#listed;
+    this.#listed = faults.map(faultKey).join();
+    if (this.#listed === before || !this.#board.adopt(faults)) return false;
 
     this.#assessor.outdated();
-    this.#deps.onChange();
+    return true;
   }
 
   async #snapshot(): Promise<Snapshot | undefined> {
     const { host, config } = this.#deps;
     const { Confirmations } = await import("../../advice/forecast/assessment/confirmations.ts");
     this.#confirmations ??= new Confirmations(this.#scope.timers.nowMs, () => host.rpc.callAll("checkup", {}));
-    await Promise.all([this.#confirmations.renewIfDue(), this.#handover.complete()]);
+    await this.#confirmations.renewIfDue();
 
     const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
     const { standing, readiness: _, ...report } = await this.#deps.report();
@@ -165,23 +158,22 @@ export class ReadinessService {
     return withRedactedTexts(readiness, (text) => hide(redact(text)).slice(0, MAX_READINESS_CHARACTERS));
   }
 
-  /**
-   * Sends an assessment to the members, with its unconfirmed faults set apart. A member that has not yet handed over
-   * its faults is skipped, because the assessment would erase them.
-   */
+  /** Sends an assessment to the members and to the alerts, with its unconfirmed faults set apart. */
   #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
     const { members } = report.standing.view;
     const readiness = this.#confirmations?.sorted(assessed.readiness, this.#board.faults) ?? NOT_ASSESSED;
     const publication = { ...assessed, readiness };
-    const informed = members.filter(({ id }) => !this.#handover.isAwaited(id));
-    for (const { id } of informed) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
+    for (const { id } of members) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
+
+    const { isCurrent, verdict, faults, unconfirmed = [], text } = readiness;
+    if (!isCurrent) return;
 
     // A retry hides the failure that it has cleared, until it fails again.
-    const isConclusive = publication.readiness.verdict !== "unknown" && !hasRunningRetry(report.cib);
-    const isComplete = observations.length === members.length && isConclusive;
-    const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);
-    if (change !== undefined) host.announce({ type: "risk", change });
+    const isComplete = observations.length === members.length && !hasRunningRetry(report.cib);
+    const isConclusive = isComplete && verdict !== "unknown" && unconfirmed.length === 0;
+    const expected = report.plannedWork === undefined ? [] : EXPECTED;
+    host.announce({ type: "assessed", faults, expected, isConclusive, text });
   }
 
   #receive(publication: Publication): object {

@@ -3,6 +3,7 @@
 import { problemsOf } from "../../advice/checks/status.ts";
 import { merged, type Problem, problemLine } from "../../advice/problem.ts";
 import { silentSlots } from "../../advice/status/check.ts";
+import { problem } from "../../advice/table.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
@@ -24,6 +25,7 @@ export async function checkStatus(connection: Connection): Promise<StatusCheck> 
   // nothing else is wrong, because it can only turn OK into WARNING.
   const status = problemsOf(first).length === 0 ? await withAssessment(connection, first) : first;
   const problems = problemsOf(status);
+  if (problems.length === 0 && status.readiness?.isFirst) return checkOf(status, [problem("not-assessed")]);
   if (problems[0]?.level === 2 || silentSlots(status).length === 0) return checkOf(status, problems);
 
   // A node lacks a replica, and only the scheduler knows whether one belongs there. The scheduler and the whole CIB are

@@ -22,6 +22,11 @@ const FaultSchema = closed({
 });
 export type Fault = Static<typeof FaultSchema>;
 
+/** Identifies a fault across assessments. Its command is included because only that names the resource. */
+export function faultKey({ code, node, command }: Fault): string {
+  return `${code} ${node} ${command}`;
+}
+
 const place = { resource: text, node: text };
 const ProofSchema = closed({
   ...place,
@@ -48,6 +53,7 @@ export const ReadinessSchema = closed(
     verdict: VerdictSchema,
     text,
     isCurrent: Type.Boolean({ description: "False until the present state of the cluster has been assessed." }),
+    isFirst: Type.Optional(Type.Boolean({ description: "This node has had no assessment since it started." })),
     ageMs: Type.Optional(
       Type.Number({
         minimum: 0,

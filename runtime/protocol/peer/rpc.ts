@@ -9,6 +9,7 @@ import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
 import { markSchema } from "../../model/records/availability/marks.ts";
+import { ProblemSchema } from "../../model/status/problem-schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import { cibName, type Infer, message } from "../../services/wire/fields.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "../../services/wire/requests.ts";
@@ -181,7 +182,9 @@ const METHODS = {
   wake: { params: {}, result: {}, timeoutMs: 1_000 },
   /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
-  /** Tells the faults of the last assessment that the peer has received. */
+  /** Tells the problems that only the peer can see. */
+  problems: { params: {}, result: { problems: Type.Array(ProblemSchema) }, timeoutMs: 2_000, isDiagnostic: true },
+  /** Tells the faults of the last assessment that the peer has received. Asked below `FEATURES.problemList`. */
   faults: { params: {}, result: knownFaultsResponse, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },

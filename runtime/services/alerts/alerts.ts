@@ -5,30 +5,27 @@
 // by the node that ran the operation. A member that went down unseen reports that itself. During a partition each
 // side's coordinator sends its own, and `primary` marks the authoritative one. Nothing waits for a delivery.
 
-import type { Alert } from "../../../sdk/mod.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { AlertFacts } from "../../../sdk/mod.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
-import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
-import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { configuredNode } from "../../model/cib/sections.ts";
-import { nodeState } from "../../model/cib/status-section.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { isBookkeeping } from "../../model/passive-attributes.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
-import { compareText } from "../../model/values/text.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OutageQuery, OutagesFound, UnseenLoss } from "../messages.ts";
+import type { OutagesFound, UnseenLoss } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
+import { attributeChanges } from "./attributes.ts";
 import { OwnedDegradations } from "./degradations.ts";
 import {
   type AlertEvent,
@@ -41,16 +38,18 @@ import {
   nodeLost,
   nodeLostUnseen,
   operationEnded,
-  outageAlerts,
-  outageEnded,
   quorumLost,
-  type RiskChange,
   riskChanged,
   strayChanged,
   withPlanned,
 } from "./events.ts";
-import { Outages } from "./outage-tracker.ts";
 import { PlannedWork } from "./planned-work.ts";
+import type { ProblemsFound } from "./problems/findings.ts";
+import { type KeeperEffect, ProblemKeeper } from "./problems/keeper.ts";
+import type { ProblemEntry, ProblemList } from "./problems/list.ts";
+import { Notices } from "./problems/notices.ts";
+import type { Instant } from "./problems/pages.ts";
+import type { Assessed } from "./problems/risks.ts";
 import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { FailedRetries } from "./retries.ts";
@@ -73,6 +72,8 @@ export interface AlertsConfig {
   readonly nextSequence: () => number;
   /** True if the local controller has no transition in progress. */
   readonly isIdle: () => boolean;
+  /** It outlasts a restart of the alerts. */
+  readonly problemList: ProblemList;
 }
 
 export type AlertsInput =
@@ -83,7 +84,9 @@ export type AlertsInput =
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean }
   /** A local operation has finished. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  | { readonly type: "risk"; readonly change: RiskChange }
+  | { readonly type: "problem-entries"; readonly entries: readonly ProblemEntry[] }
+  | Assessed
+  | ProblemsFound
   | OutagesFound
   | UnseenLoss
   | PluginOutcome<"alert">
@@ -91,7 +94,7 @@ export type AlertsInput =
 
 export type AlertsEffect =
   | PluginCall<"alert">
-  | OutageQuery
+  | KeeperEffect
   | PluginAbort<"alert">
   | { readonly type: "event"; readonly event: UntimedEvent };
 
@@ -100,31 +103,6 @@ interface Routing {
   readonly isSummary?: boolean;
   /** The alert ends a failure of which `failures-only` recipients were told. Those with `outage-ends` get it too. */
   readonly isAllClear?: boolean;
-}
-
-/** A null value means removed. */
-interface AttributeChange {
-  readonly name: string;
-  readonly value: string | null;
-}
-
-/** Permanent, then transient attributes; the latter take precedence. */
-function sourcesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
-  return [configuredNode(cib, nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
-}
-
-/** Diffs a node's permanent and transient attributes between two CIBs. Sorted by name. */
-function attributeChanges(before: Element, after: Element, nodeId: string, moment: Moment): AttributeChange[] {
-  const oldSources = sourcesOf(before, nodeId);
-  const newSources = sourcesOf(after, nodeId);
-  if (oldSources.every((source, at) => source === newSources[at])) return [];
-  const valuesOf = (cib: Element) => nodeAttributes(configurationAt(cib, moment), nodeId, nodeState(cib, nodeId));
-  const old = valuesOf(before);
-  const fresh = valuesOf(after);
-  const changes: AttributeChange[] = [];
-  for (const [name, value] of fresh) if (old.get(name) !== value) changes.push({ name, value });
-  for (const name of old.keys()) if (!fresh.has(name)) changes.push({ name, value: null });
-  return changes.sort((a, b) => compareText(a.name, b.name));
 }
 
 export class Alerts implements Machine<AlertsInput, AlertsEffect> {
@@ -136,7 +114,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #degradations: OwnedDegradations;
   readonly #strays: StrayAlerts;
   readonly #remotes = new RemoteNodeAlerts();
-  readonly #outages = new Outages();
+  readonly #keeper: ProblemKeeper;
   readonly #failedRetries = new FailedRetries();
   /** The last established quorum state. */
   #quorumState: QuorumState | undefined;
@@ -146,8 +124,6 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #sinks: readonly Sink[] = [];
   #hasRules = false;
   #isCoordinator = false;
-  /** A failover risk was announced as a failure, and has not ended yet. */
-  #hasPagedRisk = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
   /** The last operation result of this node, and of each remote node that it owns, to skip repeated results. */
@@ -160,6 +136,14 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#degradations = new OwnedDegradations(config.self, this.plannedWork);
     this.#strays = new StrayAlerts(config.self);
     this.#sender = this.#nodeOf(config.self).name;
+    this.#keeper = new ProblemKeeper({
+      self: config.self,
+      sender: this.#sender,
+      list: config.problemList,
+      isIdle: config.isIdle,
+      emit: (effect) => this.#effects.push(effect),
+      announce: (event, isAllClear, nowMs) => this.#emit(event, nowMs, { isSummary: true, isAllClear }),
+    });
   }
 
   /** True while alerts are queued. */
@@ -177,7 +161,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first = earliest(this.#degradations.deadlineMs(), this.#outages.deadlineMs());
+    let first = earliest(this.#degradations.deadlineMs(), this.#keeper.deadlineMs());
     for (const recipient of this.#recipients.values()) first = earliest(first, recipient.deadlineMs());
     return first;
   }
@@ -198,21 +182,25 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         this.#onQuorumState(input.standing, nowMs);
         break;
       case "fence-outcome":
-        this.#emit(fenceFinished(input.record, input.ok), nowMs);
+        this.#onFence(fenceFinished(input.record, input.ok), nowMs);
         break;
       case "operation-result":
         this.#onResult(input.result, nowMs);
         break;
       case "outages":
-        for (const id of this.#outages.endCheck(input, nowMs))
-          this.#emit(outageEnded(id, this.#sender), nowMs, { isSummary: true, isAllClear: true });
-        this.#announceOutages(nowMs);
+        this.#keeper.outagesFound(input, this.#instant(nowMs));
+        break;
+      case "problems":
+        this.#keeper.problemsFound(input, this.#instant(nowMs));
+        break;
+      case "problem-entries":
+        this.#config.problemList.merge(input.entries);
         break;
       case "unseen-loss":
         this.#onUnseenLoss(input.node, nowMs);
         break;
-      case "risk":
-        this.#announceRisk(input.change, nowMs);
+      case "assessed":
+        this.#announceRisk(input, nowMs);
         break;
       case "plugin-outcome":
         for (const recipient of this.#recipients.values()) {
@@ -222,8 +210,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
 
     if (input.type === "cib" || input.type === "tick") this.#announceHealth(nowMs);
-    if (input.type === "cib" || input.type === "tick" || input.type === "standing") this.#announceOutages(nowMs);
+    this.#keeper.proceed(this.#cib, this.#audience(), this.#instant(nowMs));
     for (const recipient of this.#recipients.values()) recipient.proceed(nowMs);
+    this.#keeper.flush();
     return this.#effects;
   }
 
@@ -233,6 +222,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const { established, coordinator, view } = quorumState;
     const primary = runsServices(quorumState);
     this.#isCoordinator = established && coordinator === this.#config.self;
+    this.#keeper.standingChanged(quorumState);
     if (!established) return;
     const incarnations = new Map(view.members.map(({ id, incarnation }) => [id, incarnation]));
     for (const [id, incarnation] of [...this.#announced]) {
@@ -240,7 +230,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#announced.delete(id);
       const departure = view.departures.find((gone) => gone.id === id && gone.incarnation === incarnation);
       const cause = departure?.cause ?? (incarnations.has(id) ? "restarted" : "unreachable");
-      if (this.#isCoordinator) this.#emit(nodeLost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
+      this.#onMembership(nodeLost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
     this.#announceQuorum(quorumState, nowMs);
     // Joins are announced only in a primary view.
@@ -250,6 +240,23 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#announced.set(id, incarnation);
       if (this.#isCoordinator) this.#emit(nodeJoined(this.#nodeOf(id)), nowMs);
     }
+  }
+
+  /** Every member calls this for each node that is lost, and the coordinator announces it. */
+  #onMembership(event: AlertEvent, nowMs: number): void {
+    const isGuest = this.#cib !== undefined && remoteNodes(this.#cib).get(event.node)?.host !== undefined;
+    if (event.kind === "node" && event.primary && !isGuest) this.#noteLoss(event, nowMs);
+    if (this.#isCoordinator) this.#emit(event, nowMs);
+  }
+
+  #onFence(event: AlertEvent, nowMs: number): void {
+    this.#noteLoss(event, nowMs);
+    this.#emit(event, nowMs);
+  }
+
+  #noteLoss(event: AlertEvent, nowMs: number, isPowerCut = false): void {
+    const { node, text } = event;
+    if (isFailureAlert(event)) this.#keeper.noteLoss({ node, text, isPowerCut, ...this.#instant(nowMs) });
   }
 
   /** Announces a loss of quorum, except during a cluster stop, which loses quorum on purpose. */
@@ -269,46 +276,31 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.plannedWork.foundUnseenLoss(nowMs + this.#epochOffsetMs);
 
     const member = this.#config.nodes.find((node) => node.name === name);
+    const node = member ?? { id: REMOTE_NODE_ID, name };
+    this.#noteLoss(nodeLostUnseen(node), nowMs, member !== undefined);
     // A member reports its own loss, and the coordinator reports that of a remote node.
     if (member === undefined ? !this.#isCoordinator : member.id !== this.#config.self) return;
-    const node = member ?? { id: REMOTE_NODE_ID, name };
     this.#emit(nodeLostUnseen(node), nowMs);
     this.#emit(nodeJoined(node), nowMs);
   }
 
-  /**
-   * Announces that a failover is at risk, or no longer is. A partition that may not run services only logs this: there,
-   * the alert about the lost quorum is what matters.
-   */
-  #announceRisk(change: RiskChange, nowMs: number): void {
-    const { atRisk, isPlanned } = change;
-    const alert = withPlanned(riskChanged(this.#nodeOf(this.#config.self), change), isPlanned);
-    const code = atRisk ? "failover-at-risk" : "failover-risk-ended";
-    this.#report({ kind: "note", code, text: alert.text, severity: isFailureAlert(alert) ? "warning" : "info" });
-    if (!runsServices(this.#quorumState)) return;
+  /** Announces that a failover is at risk, or no longer is. */
+  #announceRisk(assessed: Assessed, nowMs: number): void {
+    const { change, isAllClear = false } = this.#keeper.assessed(assessed, nowMs + this.#epochOffsetMs) ?? {};
+    if (change === undefined) return;
 
-    this.#emit(alert, nowMs, { isAllClear: !atRisk && this.#hasPagedRisk });
-    this.#hasPagedRisk = atRisk && (this.#hasPagedRisk || isFailureAlert(alert));
+    const alert = withPlanned(riskChanged(this.#nodeOf(this.#config.self), change), change.isPlanned);
+    const code = change.atRisk ? "failover-at-risk" : "failover-risk-ended";
+    this.#report({ kind: "note", code, text: alert.text, severity: isFailureAlert(alert) ? "warning" : "info" });
+    this.#emit(alert, nowMs, { isAllClear });
   }
 
-  #announceOutages(nowMs: number): void {
-    const cib = this.#cib;
-    const quorumState = this.#quorumState;
-    const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
-    if (
-      cib === undefined ||
-      !runsServices(quorumState) ||
-      quorumState?.coordinator !== this.#config.self ||
-      !isListening
-    ) {
-      this.#outages.reset();
-      return;
-    }
-
-    if (this.#outages.beginCheck(cib, this.#isCoordinator && this.#config.isIdle(), nowMs))
-      this.#effects.push({ type: "find-outages", cib, standing: quorumState, epochMs: nowMs + this.#epochOffsetMs });
-    for (const event of outageAlerts(this.#outages.due(nowMs), this.#sender))
-      this.#emit(event, nowMs, { isSummary: true });
+  #audience() {
+    return {
+      takesNotices: [...this.#recipients.values()].some(({ takesNotices }) => takesNotices),
+      takesOutages: this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource")),
+      has: (recipient: string) => this.#recipients.has(recipient),
+    };
   }
 
   #onResult(result: OperationResult, nowMs: number): void {
@@ -329,7 +321,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#cib = cib;
     this.plannedWork.cibChanged(cib, nowMs + this.#epochOffsetMs);
     this.#configure(cib, nowMs);
-    for (const event of this.#remotes.changes(cib)) if (this.#isCoordinator) this.#emit(event, nowMs);
+    for (const event of this.#remotes.changes(cib)) this.#onMembership(event, nowMs);
     this.#announceStrays(cib, nowMs);
 
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
@@ -409,6 +401,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       nextCallId: this.#config.nextCallId,
       call: (call) => this.#effects.push({ type: "plugin-call", kind: "alert", call }),
       emit: (event) => this.#report(event),
+      notices: new Notices({
+        list: this.#config.problemList,
+        scope: () => this.#keeper.scope,
+        epochMs: (nowMs) => nowMs + this.#epochOffsetMs,
+        envelope: (to, nowMs) => this.#envelope(to, this.#config.nextSequence(), nowMs),
+      }),
     });
     this.#recipients.set(sink.id, recipient);
     return recipient;
@@ -424,26 +422,30 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const name = event.kind === "attribute" ? event.name : undefined;
     const passesFilter = ({ failuresOnly, outageEnds }: Sink): boolean =>
       failuresOnly ? isFailureAlert(event) || (isAllClear && outageEnds) : !isSummary;
-    const wanted = this.#sinks.filter((sink) => isWanted(sink, event.kind, name) && passesFilter(sink));
+    const wanted = this.#sinks.filter(
+      (sink) => isWanted(sink, event.kind, name) && passesFilter(sink) && !this.#recipientOf(sink).takesProblems,
+    );
     if (wanted.length === 0) return;
 
     const sequence = this.#config.nextSequence();
+    for (const sink of wanted) this.#recipientOf(sink).add({ ...this.#envelope(sink, sequence, nowMs), ...event });
+  }
+
+  #envelope({ id, recipient, timestampFormat }: Sink, sequence: number, nowMs: number): Omit<AlertFacts, "text"> {
     const epochMs = Math.max(0, Math.round(nowMs + this.#epochOffsetMs));
-    const cluster = this.#clusterName(nowMs);
-    for (const sink of wanted) {
-      const { id, recipient, timestampFormat } = sink;
-      const alert: Alert = {
-        deliveryId: `${this.#config.runId}-${sequence}-${id}`,
-        sequence,
-        epochMs,
-        timestamp: formatTimestamp(timestampFormat, epochMs, this.#config.timeZoneOffsetMinutes),
-        ...given({ cluster }),
-        sender: this.#sender,
-        ...given({ recipient }),
-        ...event,
-      };
-      this.#recipientOf(sink).add(alert);
-    }
+    return {
+      deliveryId: `${this.#config.runId}-${sequence}-${id}`,
+      sequence,
+      epochMs,
+      timestamp: formatTimestamp(timestampFormat, epochMs, this.#config.timeZoneOffsetMinutes),
+      ...given({ cluster: this.#clusterName(nowMs) }),
+      sender: this.#sender,
+      ...given({ recipient }),
+    };
+  }
+
+  #instant(nowMs: number): Instant {
+    return { nowMs, epochMs: nowMs + this.#epochOffsetMs };
   }
 
   #report(event: UntimedEvent): void {

@@ -8,12 +8,9 @@ import { childrenNamed, type Element, sameElements } from "../../kernel/cib/elem
 import { earliest } from "../../kernel/machine.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import type { OutagesFound } from "../messages.ts";
+import type { ProblemList } from "./problems/list.ts";
+import { HOLD_MS, type Instant } from "./problems/pages.ts";
 
-/**
- * How long a service must be down before it is reported. An idle cluster may still be waiting for a first ping result,
- * or for replicas to elect a primary.
- */
-export const OUTAGE_DELAY_MS = 30_000;
 /** Debounces changes. */
 const CHECK_DELAY_MS = 2_000;
 /** A query without a response is repeated after this time. */
@@ -23,18 +20,20 @@ export const MAX_OUTAGE_ALERTS = 5;
 
 export type Outage = OutagesFound["outages"][number];
 
-/** Reports each outage once. */
+/** Each coordinator reports an outage once. Those with an alert of their own are in the list of problems. */
 export class Outages {
+  readonly #list: ProblemList;
   /** The CIB sections of the current or last check. */
   #parts: readonly Element[] = [];
   #checkAtMs: number | undefined;
   /** The CIB of the open query. */
   #queried: Element | undefined;
-  /**
-   * The current outages, by resource. `dueMs` is undefined once the outage is reported. `hasAlert`: the outage got an
-   * alert of its own, instead of only being counted in another.
-   */
-  #down = new Map<string, { readonly outage: Outage; dueMs: number | undefined; hasAlert?: boolean }>();
+  /** The current outages, by resource. `dueMs` is undefined once the outage is reported. */
+  #down = new Map<string, { readonly outage: Outage; dueMs: number | undefined }>();
+
+  constructor(list: ProblemList) {
+    this.#list = list;
+  }
 
   deadlineMs(): number | undefined {
     let first = this.#checkAtMs;
@@ -62,25 +61,30 @@ export class Outages {
     return true;
   }
 
-  due(nowMs: number): Outage[] {
+  due({ nowMs, epochMs }: Instant): Outage[] {
     if (this.#checkAtMs !== undefined) return [];
     const due = [...this.#down.values()].filter(({ dueMs }) => dueMs !== undefined && dueMs <= nowMs);
     for (const entry of due) entry.dueMs = undefined;
-    for (const entry of due.slice(0, MAX_OUTAGE_ALERTS)) entry.hasAlert = true;
+    for (const { resource: key, reason: text } of due.slice(0, MAX_OUTAGE_ALERTS).map(({ outage }) => outage))
+      this.#list.begin({ kind: "outage", key, code: "resource-stopped", level: 2, title: "", text }, epochMs);
     return due.map(({ outage }) => outage);
   }
 
   /** Returns the resources whose outage had an alert, and has ended. */
-  endCheck({ cib, outages }: OutagesFound, nowMs: number): string[] {
+  endCheck({ cib, outages }: OutagesFound, { nowMs, epochMs }: Instant): string[] {
     if (cib !== this.#queried) return [];
 
-    const alerted = [...this.#down].flatMap(([resource, { hasAlert }]) => (hasAlert ? resource : []));
-    const entryOf = (outage: Outage) => this.#down.get(outage.resource) ?? { outage, dueMs: nowMs + OUTAGE_DELAY_MS };
-    const counted = outages.filter(({ resource, isUnmanaged }) => !isUnmanaged || alerted.includes(resource));
+    const entryOf = (outage: Outage) => this.#down.get(outage.resource) ?? { outage, dueMs: nowMs + HOLD_MS };
+    const alerted = this.#list.open("outage");
+    const isAlerted = (resource: string) => alerted.some(({ key }) => key === resource);
+    const counted = outages.filter(({ resource, isUnmanaged }) => !isUnmanaged || isAlerted(resource));
     this.#down = new Map(counted.map((outage) => [outage.resource, entryOf(outage)]));
     this.#queried = undefined;
     this.#checkAtMs = undefined;
-    return alerted.filter((resource) => !this.#down.has(resource));
+
+    const ended = alerted.filter(({ key }) => !this.#down.has(key));
+    for (const entry of ended) this.#list.end(entry, epochMs);
+    return ended.map(({ key }) => key);
   }
 }
 

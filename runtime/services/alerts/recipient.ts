@@ -2,13 +2,15 @@
 //
 // An alert is dropped after `MAX_ATTEMPTS`, so that it cannot block the queue. On overflow the oldest are dropped,
 // because the current state matters most. The recipient is sent the number dropped before anything else. A Pacemaker
-// alert agent is called once per alert, and gets no count.
+// alert agent is called once per alert, and gets no count. Notices (problems/notices.ts) are never dropped.
 
-import type { Alert, DroppedAlert } from "../../../sdk/mod.ts";
+import type { Alert, DroppedAlert, Notice } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
+import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
-import type { AlertCall, AlertOutcome } from "../calls.ts";
+import type { AlertCall, AlertOutcome, AlertWork, SinkAbilities } from "../calls.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import type { Notices, Subscription } from "./problems/notices.ts";
 import { SINK_PREFIX, type Sink } from "./sinks.ts";
 
 export const MAX_WAITING_ALERTS = 256;
@@ -23,10 +25,11 @@ export interface RecipientDeps {
   readonly nextCallId: () => number;
   call(call: AlertCall): void;
   emit(event: UntimedEvent): void;
+  readonly notices: Pick<Notices, "dueMs" | "next" | "delivered">;
 }
 
-/** What a call does: test the recipient, report the number of dropped alerts, or deliver an alert. */
-type Item = "check" | "count" | "alert";
+/** What a call does: test the recipient, report the number of dropped alerts, or deliver an alert or a notice. */
+type Item = "check" | "count" | "alert" | "notice";
 
 export class Recipient {
   #sink: Sink;
@@ -36,7 +39,13 @@ export class Recipient {
   #checkDue = true;
   #countDue = false;
   #dropped: { count: number; last: Alert } | undefined;
-  #call: { readonly id: number; readonly item: Item } | undefined;
+  #call: { readonly id: number; readonly item: Item; readonly notice?: Notice | undefined } | undefined;
+  /** From the last successful check of a plugin. */
+  #abilities: SinkAbilities | undefined;
+  /** When a failed check of a plugin is repeated. A sink that takes only notices gets nothing until one succeeds. */
+  #recheckAtMs: number | undefined;
+  #wasNotice = false;
+  #hasNoticeFailed = false;
   #attempts = 0;
   #failuresInARow = 0;
   #pausedUntilMs: number | undefined;
@@ -56,6 +65,7 @@ export class Recipient {
   /** A changed configuration resets the backoff and is checked at once. */
   configure(sink: Sink): void {
     if (JSON.stringify(asData(sink)) === JSON.stringify(asData(this.#sink))) return;
+    if (sink.path !== this.#sink.path) this.#abilities = undefined;
     this.#sink = sink;
     this.#isGone = false;
     this.#checkDue = true;
@@ -69,6 +79,15 @@ export class Recipient {
     return this.#sink.path;
   }
 
+  /** The recipient is told of problems instead of events. */
+  get takesProblems(): boolean {
+    return this.#sink.problems || this.#abilities?.events === false;
+  }
+
+  get takesNotices(): boolean {
+    return this.takesProblems || this.#sink.heartbeatMs > 0;
+  }
+
   get callId(): number | undefined {
     return this.#call?.id;
   }
@@ -78,7 +97,9 @@ export class Recipient {
   }
 
   deadlineMs(): number | undefined {
-    return this.#call === undefined ? this.#pausedUntilMs : undefined;
+    if (this.#call !== undefined) return undefined;
+    const noticeMs = this.#wantsNotices ? this.#deps.notices.dueMs(this.#subscription) : Infinity;
+    return this.#pausedUntilMs ?? earliest(this.#recheckAtMs, noticeMs === Infinity ? undefined : noticeMs);
   }
 
   get problem(): string | undefined {
@@ -105,9 +126,22 @@ export class Recipient {
     if (this.#pausedUntilMs !== undefined && this.#pausedUntilMs > nowMs) return;
     this.#pausedUntilMs = undefined;
     const [first] = this.#queue;
-    if (this.#checkDue) this.#begin("check");
-    else if (this.#countDue && this.#dropped !== undefined) this.#begin("count", this.#countOf(this.#dropped));
-    else if (first !== undefined) this.#begin("alert", first);
+    if (this.#checkDue || nowMs >= (this.#recheckAtMs ?? Infinity)) {
+      this.#recheckAtMs = undefined;
+      this.#begin("check", { verb: "check" });
+      return;
+    }
+
+    // Alerts and notices take turns, so that neither can block the other.
+    const isTurnOfNotice = this.#wantsNotices && (first === undefined || !this.#wasNotice);
+    const notice = isTurnOfNotice ? this.#deps.notices.next(this.#subscription, nowMs) : undefined;
+    this.#wasNotice = notice !== undefined;
+    // Another coordinator has taken the notice over, so no delivery from here would ever end the failure.
+    if (this.#hasNoticeFailed && notice === undefined && first === undefined) this.#failing = undefined;
+    const count = this.#countDue && this.#dropped !== undefined ? this.#countOf(this.#dropped) : undefined;
+    if (notice !== undefined) this.#begin("notice", { verb: "notify", notice });
+    else if (count !== undefined) this.#begin("count", { verb: "deliver", alert: count });
+    else if (first !== undefined) this.#begin("alert", { verb: "deliver", alert: first });
   }
 
   /**
@@ -116,10 +150,13 @@ export class Recipient {
    * is dropped.
    */
   outcome(outcome: AlertOutcome, nowMs: number): void {
-    const item = this.#call?.item;
+    const { item, notice } = this.#call ?? {};
     this.#call = undefined;
     if (item === undefined) return;
+    this.#hasNoticeFailed = item === "notice" && outcome.outcome !== "done" && outcome.outcome !== "gone";
     if (outcome.outcome === "done") {
+      if (item === "check") this.#learn(outcome.abilities);
+      if (notice !== undefined) this.#deps.notices.delivered(notice, this.#sink, nowMs);
       this.#done(item);
       return;
     }
@@ -130,12 +167,21 @@ export class Recipient {
     if (this.#failing === undefined) this.#reportFailure(item, isRefused);
     this.#failing = isRefused ? "unusable" : "unreached";
     if (isPermanent) this.#abandon(item);
+    if (isPermanent && item === "check" && !this.#isProgram) this.#recheckAtMs = nowMs + MAX_BACKOFF_MS;
     if (outcome.outcome === "gone") this.#suspend();
-    if (isRefused || this.#isProgram) return;
+    if ((isRefused || this.#isProgram) && item !== "notice") return;
     this.#failuresInARow += 1;
     const pauseMs = backoff(this.#failuresInARow - 1, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS);
     const retryAfterMs = outcome.outcome === "error" ? Math.min(outcome.retryAfterMs ?? 0, MAX_RETRY_AFTER_MS) : 0;
     this.#pausedUntilMs = nowMs + Math.max(retryAfterMs, pauseMs);
+  }
+
+  #learn(abilities: SinkAbilities | undefined): void {
+    this.#abilities = abilities;
+    if (abilities?.events !== false) return;
+
+    this.#queue.length = 0;
+    this.#dropped = undefined;
   }
 
   /** Suspends delivery until the configuration changes; the number dropped is sent then. */
@@ -145,14 +191,13 @@ export class Recipient {
     for (const alert of this.#queue.splice(0)) this.#drop(alert, this.#lastReason);
   }
 
-  #begin(item: Item, alert?: Alert): void {
+  #begin(item: Item, what: AlertWork): void {
     const sink = this.#sink;
     const deps = this.#deps;
     const id = deps.nextCallId();
-    this.#call = { id, item };
+    this.#call = { id, item, notice: what.notice };
     const { id: sinkId, path, parameters, recipient } = sink;
     const to = { id: sinkId, path, parameters, ...given({ recipient }) };
-    const what = alert === undefined ? ({ verb: "check" } as const) : ({ verb: "deliver", alert } as const);
     deps.call({ id, sink: to, timeoutMs: sink.timeoutMs, ...what });
   }
 
@@ -166,7 +211,7 @@ export class Recipient {
       return;
     }
     if (item === "alert") this.#queue.shift();
-    else {
+    else if (item === "count") {
       this.#countDue = false;
       this.#dropped = undefined;
     }
@@ -184,7 +229,7 @@ export class Recipient {
     this.#attempts = 0;
     if (item === "check") this.#checkDue = false;
     else if (item === "count") this.#countDue = false;
-    else {
+    else if (item === "alert") {
       const alert = this.#queue.shift();
       if (alert !== undefined) this.#drop(alert, this.#lastReason);
     }
@@ -204,9 +249,10 @@ export class Recipient {
 
   #reportFailure(item: Item, refused: boolean): void {
     const isPermanent = refused || this.#isProgram;
-    const next = isPermanent
+    const forAlerts = isPermanent
       ? `Fix the alert ${this.#sink.id}, or this node; alerts are dropped until then.`
       : `Each is tried up to ${MAX_ATTEMPTS} times, and up to ${MAX_WAITING_ALERTS} are queued. Check the recipient.`;
+    const next = item === "notice" ? "It is repeated until it arrives. Check the recipient." : forAlerts;
     const what =
       item === "check" ? `Alerts to ${this.#name} cannot be delivered` : `An alert to ${this.#name} was not delivered`;
     const text = `${what} from ${this.#deps.sender}: ${sentence(this.#lastReason)} ${next}`;
@@ -225,6 +271,14 @@ export class Recipient {
     const common = { deliveryId, sequence, epochMs, timestamp, sender, text };
     const more = given({ cluster, recipient });
     return { kind: "dropped", ...common, ...more, count, reason };
+  }
+
+  get #wantsNotices(): boolean {
+    return this.takesNotices && !this.#isGone;
+  }
+
+  get #subscription(): Subscription {
+    return { sink: this.#sink, takesProblems: this.takesProblems, takesReminders: this.#abilities?.reminders === true };
   }
 
   get #isProgram(): boolean {

@@ -17,6 +17,7 @@ import {
   text,
 } from "./fields.ts";
 import { operationResultSchema, operationSchema, orderSchemas, resourceSchema } from "./operations.ts";
+import { problemsMessageSchema } from "./problems.ts";
 import { peerRequestOutcomeSchema, serviceRequestSchema } from "./requests.ts";
 
 /** Pending and recurring operations of one node: many resources with several monitors each. */
@@ -92,6 +93,7 @@ export const serviceMessageSchemas = [
   message("reset", { incarnation }),
   ...fencerMessageSchemas,
   rosterMessageSchema,
+  problemsMessageSchema,
   message("attribute", {
     node: id,
     name: cibName,

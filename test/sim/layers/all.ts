@@ -44,6 +44,7 @@ export function machineConfig(world: World, computer: Computer, incarnation: Inc
     startRecords: () => computer.agents.startRecords(),
     fencingMemory: computer.fencingMemory,
     tickets: computer.tickets,
+    problems: computer.problems,
     runId: `00000000-0000-4000-8000-${life}`,
     epochMs: computer.clock.epochMs(world.nowMs),
   };

@@ -68,6 +68,14 @@ test("the line that says OK never quotes a failing verdict", async (t) => {
   assert.deepEqual([code, out], [0, (await check({ ...NOT_ASSESSED, verdict: "survives" })).out]);
 });
 
+test("the check is not OK before the first assessment", async (t) => {
+  const { report } = snapshotOf(settledCluster(WEB));
+  const node = await fakeNode(t);
+  node.editOverview = () => statusOfReport({ ...report, readiness: { ...NOT_ASSESSED, isFirst: true } });
+  const { code, out } = await node.run("status --check --json");
+  assert.deepEqual([code, JSON.parse(out).problems[0]?.code], [1, "not-assessed"]);
+});
+
 test("a good verdict states the age of its checks", () => {
   const [line] = readinessLines({ ...NOT_ASSESSED, verdict: "survives", isCurrent: true, ageMs: 39_200 });
   assert.match(line?.text ?? "", /\b40 s\b/);

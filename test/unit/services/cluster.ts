@@ -2,6 +2,7 @@
 // and device calls a few. The test supplies the views.
 
 import { createHash } from "node:crypto";
+import type { OwnProblems } from "../../../runtime/advice/paging/findings.ts";
 import { formatXml } from "../../../runtime/formats/xml.ts";
 import { type DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
@@ -11,6 +12,7 @@ import type { RestartReport } from "../../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { findOutages } from "../../../runtime/services/alerts/outages.ts";
+import type { ProblemEntry } from "../../../runtime/services/alerts/problems/list.ts";
 import type {
   AgentCall,
   AgentOutcome,
@@ -27,6 +29,7 @@ import { machineObservers } from "../../../runtime/services/observers.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { TicketSnapshot } from "../../../runtime/services/tickets/snapshot.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
+import { findingsFrom } from "../../findings.ts";
 import {
   type FakeNode,
   membersConfig,
@@ -103,6 +106,9 @@ export class Cluster implements PluginWorld {
   #viewNumber = 0;
   readonly #boots = new Map<NodeId, number>();
   /** What each node has saved of its fencing on this boot. */
+  /** The problems that only one member sees. */
+  ownProblems: readonly OwnProblems[] = [];
+  readonly #problems = new Map<NodeId, readonly ProblemEntry[]>();
   readonly fencingMemories = new Map<NodeId, FencingMemory>();
   readonly #tickets = new Map<NodeId, TicketSnapshot>();
   #departures: Departure[] = [];
@@ -137,6 +143,7 @@ export class Cluster implements PluginWorld {
         runId: `0000000${node.id}-0000-0000-0000-${`${node.incarnation}`.padStart(12, "0")}`,
         epochMs: EPOCH_MS + this.nowMs,
         tickets: this.#tickets.get(node.id),
+        problems: this.#problems.get(node.id),
         recorded: this.recordedOn(node.id),
         restart: this.restartOn(node.id),
         startRecords: () => startRecordsOf(this.node(node.id)),
@@ -306,6 +313,14 @@ export class Cluster implements PluginWorld {
       case "save-fencing-memory":
         this.fencingMemories.set(node.id, effect.memory);
         break;
+      case "save-problems":
+        this.#problems.set(node.id, effect.entries);
+        break;
+      case "find-problems": {
+        const viewpoint = { ...node, epochMs: EPOCH_MS + this.nowMs, nodes: this.nodes, members: this.ownProblems };
+        back(0, { type: "problems", id: effect.id, ...findingsFrom(viewpoint) });
+        break;
+      }
       case "find-outages":
         back(0, { type: "outages", cib: effect.cib, outages: runToCompletion(findOutages(effect)) });
         break;

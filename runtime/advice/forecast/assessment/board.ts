@@ -5,9 +5,9 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
 import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
-import { type Fault, MAX_FAULTS, type Readiness } from "../../../model/status/readiness-schema.ts";
+import { type Fault, faultKey, MAX_FAULTS, type Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
-import { faultKey, NOT_ASSESSED } from "../readiness.ts";
+import { NOT_ASSESSED } from "../readiness.ts";
 import { differsForAssessment, viewKey } from "./basis.ts";
 
 export interface ClusterState {
@@ -29,6 +29,7 @@ export class ReadinessBoard {
   #since: CibVersion;
   #latest: (Publication & { readonly receivedMs: number }) | undefined;
   #faults: readonly Fault[] = [];
+  #hasAssessment = false;
 
   constructor(cluster: ClusterState, nowMs: () => number) {
     this.#cluster = cluster;
@@ -60,15 +61,18 @@ export class ReadinessBoard {
 
   receive(publication: Publication): void {
     this.#latest = { ...publication, receivedMs: this.#nowMs() };
-    if (publication.readiness.isCurrent) this.#faults = publication.readiness.faults;
+    if (!publication.readiness.isCurrent) return;
+    this.#faults = publication.readiness.faults;
+    this.#hasAssessment = true;
   }
 
-  /** Adds the faults that another member knows. True if one of them is new. */
+  /** Takes the faults that the list of problems has. True if they differ from the known ones. */
   adopt(faults: readonly Fault[]): boolean {
     const known = new Set(this.#faults.map(faultKey));
-    const added = faults.filter((fault) => !known.has(faultKey(fault)));
-    this.#faults = [...this.#faults, ...added].slice(0, MAX_FAULTS);
-    return added.length > 0;
+    if (known.size === faults.length && faults.every((fault) => known.has(faultKey(fault)))) return false;
+
+    this.#faults = faults.slice(0, MAX_FAULTS);
+    return true;
   }
 
   /** The faults of the last assessment, even if it is outdated. */
@@ -77,7 +81,7 @@ export class ReadinessBoard {
   }
 
   get readiness(): Readiness {
-    const outdated = { ...NOT_ASSESSED, faults: this.#faults };
+    const outdated = { ...NOT_ASSESSED, faults: this.#faults, ...(!this.#hasAssessment && { isFirst: true }) };
     if (this.#latest === undefined) return outdated;
 
     const { basis, readiness, receivedMs, validForMs } = this.#latest;

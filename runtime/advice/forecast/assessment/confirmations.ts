@@ -5,8 +5,7 @@
 // there after ROLLOUT_MS and a renewal, in which all nodes list their files again.
 
 import { FAILOVER_FAILS, MISSING_FILE } from "../../../model/status/fault-codes.ts";
-import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
-import { faultKey } from "../readiness.ts";
+import { type Fault, faultKey, type Readiness } from "../../../model/status/readiness-schema.ts";
 
 /** How long an edit may take to reach all nodes. */
 export const ROLLOUT_MS = 60_000;

@@ -17,7 +17,7 @@ import { cached, LocalData } from "../../../model/records/preflight/local-data.t
 import { presencesIn, targetsOn } from "../../../model/records/preflight/targets.ts";
 import { isChecked, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
 import { recordsIn } from "../../../model/records/proofs.ts";
-import type { Fault } from "../../../model/status/readiness-schema.ts";
+import { type Fault, faultKey } from "../../../model/status/readiness-schema.ts";
 import { localZone } from "../../../os/time-zone.ts";
 import { rateReading } from "../../../protocol/peer/power-status.ts";
 import { mayCall } from "../../../services/fencer/callers.ts";
@@ -31,7 +31,6 @@ import { isAwayAsPlanned } from "../causes.ts";
 import { scheduleOptions } from "../failover.ts";
 import { mustBeOn } from "../fencing.ts";
 import type { Snapshot } from "../predict.ts";
-import { faultKey } from "../readiness.ts";
 import { connectedRemotes, fencedRemotes } from "../remote-nodes.ts";
 import { membersOf } from "../survivors.ts";
 import { isBusy, type NodeLoss, type WhatIfReport } from "../types.ts";

@@ -2,7 +2,7 @@
 
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { INITIAL_STICKINESS } from "../../../../runtime/model/as-code/unmentioned.ts";
-import { FAILURES_ONLY } from "../../../../runtime/model/edits/alert-kinds.ts";
+import { FAILURES_ONLY, PROBLEMS } from "../../../../runtime/model/edits/alert-kinds.ts";
 import type { Random } from "../../../../runtime/sim/random.ts";
 import {
   CLONE,
@@ -109,6 +109,10 @@ export function siteConfiguration(world: World, cib: Element, random: Random): E
     pairs("meta_attributes", "pager-meta", { [FAILURES_ONLY]: "true" }),
     element("recipient", { id: "pager-recipient", value: "http://192.0.2.1/alerts" }),
   ]);
+  const desk = element("alert", { id: "desk", path: "systole:webhook" }, [
+    pairs("meta_attributes", "desk-meta", { [PROBLEMS]: "true" }),
+    element("recipient", { id: "desk-recipient", value: "http://192.0.2.1/problems" }),
+  ]);
   const defaults = pairs("meta_attributes", "defaults", { [INITIAL_STICKINESS.name]: INITIAL_STICKINESS.value });
 
   return element("configuration", {}, [
@@ -117,6 +121,6 @@ export function siteConfiguration(world: World, cib: Element, random: Random): E
     element("resources", {}, resources(world, random)),
     element("constraints", {}, constraints(world, random)),
     element("rsc_defaults", {}, [defaults]),
-    element("alerts", {}, [pager]),
+    element("alerts", {}, [pager, desk]),
   ]);
 }

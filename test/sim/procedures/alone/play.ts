@@ -6,6 +6,7 @@ import { change, newestCib } from "../../operations/script.ts";
 import { everySecond, passTime } from "../../run.ts";
 import type { AloneCase } from "./cases.ts";
 import { siteConfiguration } from "./configuration.ts";
+import { Desk } from "./desk.ts";
 import { PassingFaults } from "./faults.ts";
 import { type Exemption, NeedsOperator } from "./needs-operator.ts";
 import { RetryDisturbs, RetryFloods } from "./retries.ts";
@@ -15,6 +16,8 @@ import { AloneSite } from "./site.ts";
 const RECOVERY_BOUND_MS = 6 * 60_000;
 /** The site must then stay whole for longer than the longest delay of a retry. */
 const STABLE_MS = 330_000;
+/** A node that has stopped cleanly opens its page after 15 minutes. */
+const PAGES_SETTLED_MS = 16 * 60_000;
 const SETUP_MS = 300_000;
 
 export interface Finding {
@@ -57,7 +60,8 @@ async function setUp(site: AloneSite, judge: NeedsOperator): Promise<boolean> {
 export async function play(aloneCase: AloneCase, print?: (line: string) => void): Promise<Verdict> {
   const site = new AloneSite(aloneCase, print);
   const judge = new NeedsOperator(site);
-  site.watchWith([judge, new RetryDisturbs(site), new RetryFloods(site)]);
+  const desk = new Desk(site);
+  site.watchWith([judge, desk, new RetryDisturbs(site), new RetryFloods(site)]);
   if (!(await setUp(site, judge))) site.violation("not-set-up", judge.lacks()[0]?.text ?? "a resource stays new");
 
   const faults = new PassingFaults(site, aloneCase.faults);
@@ -73,6 +77,8 @@ export async function play(aloneCase: AloneCase, print?: (line: string) => void)
   }
   const lack = needless();
   if (lack !== undefined) site.violation(lack.check, lack.text);
+  else if (!(await wait(site, PAGES_SETTLED_MS, () => desk.difference() === undefined)))
+    site.violation("pages-differ", desk.difference() ?? "");
 
   const firsts = site.violations.filter(
     ({ checker }, at, all) => all.findIndex((one) => one.checker === checker) === at,

@@ -7,6 +7,7 @@ import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/cal
 import { createNode, type NodeMachine } from "../../../../runtime/services/node.ts";
 import type { Process } from "../../../../runtime/sim/process.ts";
 import { Random } from "../../../../runtime/sim/random.ts";
+import { findingsFrom } from "../../../findings.ts";
 import type { Computer } from "../../computer.ts";
 import { type Dials, drawDials, reduced, withoutFaults } from "../../dials.ts";
 import { allLayers, machineConfig } from "../../layers/all.ts";
@@ -17,6 +18,7 @@ import { drawRemotes } from "../../remote/dials.ts";
 import { Trace } from "../../trace.ts";
 import { World } from "../../world.ts";
 import type { AloneCase } from "./cases.ts";
+import { viewpointOf } from "./desk.ts";
 import { startPreflights } from "./preflights.ts";
 
 export type Machine = Computer | RemoteComputer;
@@ -134,7 +136,12 @@ export class AloneSite extends World {
   override createNode(node: Computer, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
     const machine = createNode(machineConfig(this, node, incarnation), initial);
     this.#machines.set(node.id, machine);
+    node.findProblems = (respond) => respond(findingsFrom(viewpointOf(this, node, machine)));
     return machine;
+  }
+
+  machineOf(node: Computer): NodeMachine | undefined {
+    return this.#machines.get(node.id);
   }
 
   override createProcess(node: Computer, incarnation: Incarnation, initial: KernelInitial): Process {

@@ -11,12 +11,12 @@ import { historiesOf } from "../../../../runtime/model/history/entries.ts";
 import { settledIn } from "../../../../runtime/model/records/preflight/strays.ts";
 import { PREFLIGHT_ATTRIBUTE, preflightText } from "../../../../runtime/model/records/preflight.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
-import { OUTAGE_DELAY_MS } from "../../../../runtime/services/alerts/outage-tracker.ts";
+import { HOLD_MS } from "../../../../runtime/services/alerts/problems/pages.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { quotedOutput } from "../../../../sdk/quoted-output.ts";
 import { Cluster, EPOCH_MS } from "../cluster.ts";
 
-const LONG_MS = OUTAGE_DELAY_MS + 10_000;
+const LONG_MS = HOLD_MS + 10_000;
 const meta = (id: string, name: string, value: string): string =>
   `<meta_attributes id="${id}-m"><nvpair id="${id}-m-1" name="${name}" value="${value}"/></meta_attributes>`;
 const service = (id: string, inner = ""): string =>
@@ -50,6 +50,11 @@ function started(resources: string, constraints = "", prepare: (cluster: Cluster
   cluster.view([1, 2, 3]);
   cluster.run(LONG_MS);
   return { cluster, pager, all };
+}
+
+function assess(cluster: Cluster, codes: string[], isPlanned = false): void {
+  const faults = codes.map((code) => ({ code, text: "", command: "" }));
+  cluster.input(1, { type: "assessed", faults, expected: isPlanned ? codes : [], isConclusive: true, text: "" });
 }
 
 test("a start sends nothing, and a failover the lost node and its fence", () => {
@@ -115,7 +120,7 @@ test("nodes that leave cleanly are no failure, but the loss of quorum is", () =>
 test("a failover at risk is a failure, and the end of the risk is none", () => {
   const { cluster, pager, all } = started("");
   all.length = 0;
-  for (const atRisk of [true, false]) cluster.input(1, { type: "risk", change: { atRisk, text: "" } });
+  for (const codes of [["a"], []]) assess(cluster, codes);
   cluster.run(LONG_MS);
   assert.deepEqual([pager, all], [["n1 member"], ["n1 member", "n1 member"]]);
 });
@@ -125,8 +130,8 @@ test("outage-ends sends the end of a risk and of a degradation, unless they were
   const { cluster, pager } = started(service("db"), ban("db", "n2") + ban("db", "n3"), undefined, settings);
   // Announces a risk once for each argument (true: as planned), and then its end. Returns the number of pages.
   const pagesOfRisk = (...plans: boolean[]): number => {
-    for (const isPlanned of plans) cluster.input(1, { type: "risk", change: { atRisk: true, isPlanned, text: "" } });
-    cluster.input(1, { type: "risk", change: { atRisk: false, text: "" } });
+    for (const [at, isPlanned] of plans.entries()) assess(cluster, [`${at}`], isPlanned);
+    assess(cluster, []);
     cluster.run(LONG_MS);
     return pager.splice(0).length;
   };
@@ -209,6 +214,16 @@ test("the end of a reported outage is sent once, and only on request", () => {
     assert.deepEqual(pager, value === "true" ? ["monitor db 7", "monitor db 0"] : ["monitor db 7"]);
     assert.deepEqual(all, ["start db 0"]);
   }
+});
+
+test("the next coordinator sends the end of an outage", () => {
+  const { cluster, pager } = started(service("db"), nowhere("db"), undefined, meta("ends", "outage-ends", "true"));
+  cluster.kill(1);
+  cluster.view([2, 3]);
+  const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "db-n2" }];
+  cluster.input(2, { type: "change", request: { id: "c", edits: [{ edit: "delete", path }], who: "root", why: "" } });
+  cluster.run(2 * LONG_MS);
+  assert.deepEqual(pager, ["monitor db 7", "n1 lost", "fencing", "monitor db 0"]);
 });
 
 test("maintenance neither ends an outage nor repeats it", () => {

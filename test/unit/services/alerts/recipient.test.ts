@@ -25,6 +25,8 @@ const SINK: Sink = {
   attributes: undefined,
   failuresOnly: false,
   outageEnds: false,
+  problems: false,
+  heartbeatMs: 0,
 };
 
 function alert(sequence: number): Alert {
@@ -67,6 +69,7 @@ class Harness {
       nextCallId: () => ++this.#ids,
       call: (call) => this.calls.push(call),
       emit: (event) => this.events.push(event),
+      notices: { dueMs: () => Infinity, next: () => undefined, delivered: () => undefined },
     });
     this.proceed();
     this.answer(DONE);

@@ -38,6 +38,8 @@ test("an alert without recipients is a sink itself, for everything but attribute
     attributes: undefined,
     failuresOnly: false,
     outageEnds: false,
+    problems: false,
+    heartbeatMs: 0,
   });
 });
 

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Announcements } from "../../../../../runtime/advice/forecast/assessment/announcements.ts";
 import { Assessor, POLL_MS, QUIET_MS } from "../../../../../runtime/advice/forecast/assessment/assessor.ts";
 import { ReadinessBoard } from "../../../../../runtime/advice/forecast/assessment/board.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../../../runtime/model/records/preflight.ts";
@@ -134,10 +133,13 @@ test("the faults outlast the verdict, until the next assessment", async (t) => {
 });
 
 test("a node shows the faults of the other members before its first assessment", async (t) => {
-  const { board, after } = started(t);
+  const { board, set, after } = started(t);
   const faults = [{ code: "preflight", text: "", command: "" }];
   assert.deepEqual([board.adopt(faults), board.adopt(faults), board.readiness.faults], [true, false, faults]);
+  assert.equal(board.readiness.isFirst, true);
   assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
+  set("pingd", "0");
+  assert.deepEqual([await after(0), board.readiness.isFirst], ["unknown", undefined]);
 });
 
 test("who reports new readings waits until the older verdict is withdrawn, and no longer", async (t) => {
@@ -156,52 +158,4 @@ test("a failed assessment is reported once, and leaves the verdict unknown", asy
   const { state, errors, after } = started(t);
   state.result = () => Promise.reject(new Error("a bug"));
   assert.deepEqual([await after(QUIET_MS), await after(POLL_MS), errors.length], ["unknown", "unknown", 1]);
-});
-
-test("a fault is announced once, and its end only when it is known", () => {
-  const announcements = new Announcements();
-  // Returns true if a risk is announced, false if its end is, and undefined if nothing is. `isComplete`: every member
-  // has contributed to the assessment.
-  const next = (codes: readonly string[], isComplete = true, isCurrent = true) => {
-    const faults = codes.map((code) => ({ code, text: "", command: "" }));
-    return announcements.next({ ...SURVIVES, faults, isCurrent }, isComplete)?.atRisk;
-  };
-  assert.deepEqual(
-    [
-      next([]),
-      next(["a"]),
-      next([], true, false),
-      next([], false),
-      next(["a"]),
-      next(["a", "b"]),
-      next(["b"]),
-      next([]),
-    ],
-    [undefined, true, undefined, undefined, undefined, true, undefined, false],
-  );
-});
-
-test("planned work excuses only the faults that it causes, and only while it lasts", () => {
-  const announcements = new Announcements();
-  // Returns whether the announcement is marked as planned, or undefined if there is none.
-  const next = (codes: readonly string[], hasPlannedWork: boolean) => {
-    const faults = codes.map((code) => ({ code, text: "", command: "" }));
-    return announcements.next({ ...SURVIVES, faults }, true, hasPlannedWork)?.isPlanned;
-  };
-
-  assert.equal(next(["replication"], true), true);
-  assert.equal(next(["replication"], true), undefined);
-  assert.equal(next(["replication", "preflight"], true), false);
-  assert.equal(next(["replication"], false), false);
-  assert.equal(next(["replication"], true), undefined);
-});
-
-test("the risk does not end while a fault waits for its confirmation", () => {
-  const announcements = new Announcements();
-  const faults = [{ code: "preflight", text: "", command: "" }];
-  const unconfirmed = [{ code: "missing-file", text: "", command: "" }];
-  assert.deepEqual(
-    [{ faults }, { unconfirmed }, {}].map((found) => announcements.next({ ...SURVIVES, ...found }, true)?.atRisk),
-    [true, undefined, false],
-  );
 });
