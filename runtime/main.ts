@@ -431,14 +431,7 @@ async function assemble(
   const served = { ...shared, observers, host, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
-  const reporting = await attachObservers({
-    ...served,
-    ...remotes,
-    machine,
-    secrets,
-    report,
-    problemFile: start.problemFile,
-  });
+  const reporting = await attachObservers({ ...start, ...served, ...remotes, machine, secrets, report });
   // Plugins still emit events while they close.
   closers.push(() => observers.close({ except: "log" }));
 

@@ -14,7 +14,13 @@ import { sentence } from "../../model/status/format.ts";
 import { promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { isTrue } from "../../model/values/text.ts";
-import { CLUSTER_KEY, type Finding, type Findings, matches, nodeKey } from "../../services/alerts/problems/findings.ts";
+import {
+  CLUSTER_KEY,
+  type Findings,
+  type KeyedProblem,
+  matches,
+  nodeKey,
+} from "../../services/alerts/problems/findings.ts";
 import { problemsOf } from "../checks/status.ts";
 import { bySeverity, distinct, type Problem, problemLine, problemParagraph } from "../problem.ts";
 import { rulesOf } from "../table.ts";
@@ -45,7 +51,7 @@ export interface OwnProblems {
 interface Sorted extends Topic {
   readonly problem: Problem;
   readonly witness: string | undefined;
-  readonly urgency: Finding["urgency"];
+  readonly urgency: KeyedProblem["urgency"];
 }
 
 /** `status`: that of the coordinator. `members`: all configured ones, including the coordinator. */
@@ -146,7 +152,7 @@ function unexaminedKeys(cib: Element, { resources, readiness }: ClusterStatus, {
 }
 
 /** `all`: the problems of one key. Those that are planned count only if all are. */
-function findingOf([key, all]: readonly [string, readonly Sorted[]]): Finding[] {
+function findingOf([key, all]: readonly [string, readonly Sorted[]]): KeyedProblem[] {
   const urgency = (["due", "slow"] as const).find((one) => all.some((each) => each.urgency === one)) ?? "planned";
   const counted = all.filter((each) => each.urgency !== "planned" || urgency === "planned");
   const problems = bySeverity(distinct(counted.map(({ problem }) => problem)));
@@ -156,7 +162,7 @@ function findingOf([key, all]: readonly [string, readonly Sorted[]]): Finding[] 
   const { code, level, title, node, resource, command } = worst;
   const texts = [problemParagraph(worst), ...problems.slice(1, MAX_TEXTS).map(problemLine)].map(sentence);
   const more = problems.length > MAX_TEXTS ? [`Further problems: ${problems.length - MAX_TEXTS}.`] : [];
-  const finding: Finding = {
+  const finding: KeyedProblem = {
     key,
     code,
     level,
@@ -171,7 +177,7 @@ function findingOf([key, all]: readonly [string, readonly Sorted[]]): Finding[] 
   return [finding];
 }
 
-function bounded(found: readonly Finding[]): readonly Finding[] {
+function bounded(found: readonly KeyedProblem[]): readonly KeyedProblem[] {
   const rest = found.slice(MAX_FINDINGS);
   if (rest.length === 0) return found;
 

@@ -1,12 +1,12 @@
 // Says under which key a pager is told of each problem, and of what it may be an effect. Problems that have one key share
 // a page, so the key stays the same while a fault develops: a node is lost, then fenced, then offline.
 
-import { CLUSTER_KEY, type Finding, nodeKey } from "../../services/alerts/problems/findings.ts";
+import { CLUSTER_KEY, type KeyedProblem, nodeKey } from "../../services/alerts/problems/findings.ts";
 import { type Problem, problemLine } from "../problem.ts";
 import { FAULTS } from "../table/failover.ts";
 import { isKeyOf } from "../table.ts";
 
-export type Topic = Pick<Finding, "key" | "causes">;
+export type Topic = Pick<KeyedProblem, "key" | "causes">;
 
 /** What the status and the configuration say about the subjects of problems. */
 export interface Subjects {

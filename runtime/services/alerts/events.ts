@@ -15,6 +15,7 @@ import type { FenceRecord } from "../fencer/types.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { HealthChange } from "./degradations.ts";
 import { MAX_OUTAGE_ALERTS, type Outage } from "./outage-tracker.ts";
+import type { RiskChange } from "./problems/risks.ts";
 import type { StrayChange } from "./strays.ts";
 
 /** What the sender adds for each recipient. */
@@ -130,13 +131,6 @@ export function attributeChanged({ id, name: node }: NamedNode, name: string, va
 export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes: number): AlertEvent {
   const text = `${name} has lost quorum (${votes} of ${expectedVotes} votes)`;
   return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
-}
-
-/** The readiness assessment has found a new problem that puts a failover at risk, or the last such problem is gone. */
-export interface RiskChange {
-  readonly atRisk: boolean;
-  readonly isPlanned?: boolean;
-  readonly text: string;
 }
 
 /** Sent as an alert about the sender, so that sinks and alert agents need no new kind of alert. */

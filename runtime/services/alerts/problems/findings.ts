@@ -1,6 +1,6 @@
 // What the alerts ask their host about the problems of `status --check`, and its answer. advice/paging/ computes it.
 
-import type { ProblemEntry } from "./list.ts";
+import type { Problem } from "../../../model/status/problem-schema.ts";
 
 /** The key of a problem of the whole cluster: a lost quorum, or a power cut. */
 export const CLUSTER_KEY = "cluster";
@@ -13,11 +13,11 @@ export interface ProblemQuery {
   readonly id: number;
 }
 
-/** The problems that share a key. */
-export interface Finding extends Pick<ProblemEntry, "key" | "code" | "level" | "title" | "text"> {
-  readonly node?: string;
-  readonly resource?: string;
-  readonly command?: string;
+/** A finding: the worst of the problems that share a key, with the text of all. */
+export interface KeyedProblem extends Pick<Problem, "code" | "title" | "node" | "resource" | "command"> {
+  readonly key: string;
+  readonly level: 1 | 2;
+  readonly text: string;
   /** The nodes that alone can see it. */
   readonly witnesses: readonly string[];
   /** The patterns of the keys of which it may be an effect. */
@@ -27,7 +27,7 @@ export interface Finding extends Pick<ProblemEntry, "key" | "code" | "level" | "
 }
 
 export interface Findings {
-  readonly found: readonly Finding[];
+  readonly found: readonly KeyedProblem[];
   /** The patterns of the keys whose absence from `found` proves nothing. */
   readonly unexamined: readonly string[];
   /** The patterns of the keys that are in maintenance. */

@@ -8,13 +8,13 @@ import type { QuorumState } from "../../../kernel/messages.ts";
 import { runsServices } from "../../../kernel/quorum/unfenced.ts";
 import { FEATURES } from "../../../kernel/release.ts";
 import type { OutageQuery, OutagesFound, ServiceMessage } from "../../messages.ts";
-import { type AlertEvent, outageAlerts, outageEnded, type RiskChange } from "../events.ts";
+import { type AlertEvent, outageAlerts, outageEnded } from "../events.ts";
 import { Outages } from "../outage-tracker.ts";
 import type { ProblemQuery, ProblemsFound } from "./findings.ts";
 import type { ProblemEntry, ProblemList, SaveProblems } from "./list.ts";
 import type { Scope } from "./notices.ts";
 import { type Instant, type Loss, Pages } from "./pages.ts";
-import { type Assessed, enterFaults, enterRisks } from "./risks.ts";
+import { type Assessed, enterFaults, enterRisks, type RiskChange } from "./risks.ts";
 
 /** The interval of the queries for findings. Some problems show in no CIB, and some end with time. */
 export const POLL_MS = 10_000;

@@ -2,7 +2,7 @@
 // coordinator. docs/reference/alert-rules.md has the rules.
 
 import { given } from "../../../kernel/objects.ts";
-import { CLUSTER_KEY, type Finding, type Findings, matches, nodeKey } from "./findings.ts";
+import { CLUSTER_KEY, type Findings, type KeyedProblem, matches, nodeKey } from "./findings.ts";
 import { type EntryFacts, isOpen, type ProblemEntry, type ProblemList } from "./list.ts";
 
 /** How long a problem must last to be announced. Each failover causes some for a moment. */
@@ -82,7 +82,7 @@ export class Pages {
     for (const finding of loose) this.#openIfDue(finding, found, at);
   }
 
-  #see({ key, level, urgency }: Finding, { nowMs, epochMs }: Instant): void {
+  #see({ key, level, urgency }: KeyedProblem, { nowMs, epochMs }: Instant): void {
     const last = this.#sightings.get(key);
     const dueMs = Math.min(last?.dueMs ?? Infinity, nowMs + (urgency === "slow" ? SLOW_HOLD_MS : HOLD_MS));
     this.#sightings.set(key, {
@@ -94,7 +94,7 @@ export class Pages {
     });
   }
 
-  #addLosses(found: Map<string, Finding>, { inMaintenance, unexamined }: Findings, at: Instant): void {
+  #addLosses(found: Map<string, KeyedProblem>, { inMaintenance, unexamined }: Findings, at: Instant): void {
     const isPending = (loss: Loss) =>
       at.nowMs - loss.nowMs < EFFECT_MS && !matches(inMaintenance, nodeKey(loss.node)) && !this.#isCovered(loss);
     this.#losses = this.#losses.filter(isPending);
@@ -103,7 +103,7 @@ export class Pages {
       const lost = findingOf(loss);
       if (matches(unexamined, nodeKey(loss.node))) continue;
 
-      const finding: Finding = { ...(found.get(lost.key) ?? lost), urgency: "due" };
+      const finding: KeyedProblem = { ...(found.get(lost.key) ?? lost), urgency: "due" };
       found.set(finding.key, finding);
       this.#see(finding, loss);
     }
@@ -122,7 +122,7 @@ export class Pages {
   }
 
   /** Forgets the problems that have been absent for long enough. One of a page must have been looked for. */
-  #miss(found: ReadonlyMap<string, Finding>, { unexamined, silent }: Findings, nowMs: number): void {
+  #miss(found: ReadonlyMap<string, KeyedProblem>, { unexamined, silent }: Findings, nowMs: number): void {
     const unseen = new Set<string>();
     for (const page of this.#list.open("page")) {
       if (page.witnesses?.some((node) => silent.includes(node))) unseen.add(page.key);
@@ -142,12 +142,12 @@ export class Pages {
   }
 
   /** The findings that belong to no open page. */
-  #unpaged(found: ReadonlyMap<string, Finding>): Finding[] {
+  #unpaged(found: ReadonlyMap<string, KeyedProblem>): KeyedProblem[] {
     const paged = new Set(this.#list.open("page").flatMap(keysOf));
     return [...found.values()].filter(({ key }) => !paged.has(key));
   }
 
-  #review(page: ProblemEntry, found: ReadonlyMap<string, Finding>, at: Instant): void {
+  #review(page: ProblemEntry, found: ReadonlyMap<string, KeyedProblem>, at: Instant): void {
     const isOver = !this.#sightings.has(page.key);
     if (!isOver) this.#lingering.delete(page.key);
     else if (!this.#lingering.has(page.key)) this.#lingering.set(page.key, at.nowMs + EFFECT_MS);
@@ -176,7 +176,7 @@ export class Pages {
    * The level of each effect of the page, by key. `takesMore`: new effects may still appear. After that, an effect that
    * becomes critical is a problem of its own.
    */
-  #effectsOf(page: ProblemEntry, found: ReadonlyMap<string, Finding>, takesMore: boolean): Map<string, 1 | 2> {
+  #effectsOf(page: ProblemEntry, found: ReadonlyMap<string, KeyedProblem>, takesMore: boolean): Map<string, 1 | 2> {
     const effects = new Map<string, 1 | 2>();
     for (const [key, before] of Object.entries(page.effects ?? {})) {
       const level = found.get(key)?.level ?? before;
@@ -187,14 +187,14 @@ export class Pages {
     return effects;
   }
 
-  #openIfDue(finding: Finding, found: ReadonlyMap<string, Finding>, { nowMs, epochMs }: Instant): void {
-    const dueMsOf = ({ key }: Finding) => this.#sightings.get(key)?.dueMs ?? Infinity;
+  #openIfDue(finding: KeyedProblem, found: ReadonlyMap<string, KeyedProblem>, { nowMs, epochMs }: Instant): void {
+    const dueMsOf = ({ key }: KeyedProblem) => this.#sightings.get(key)?.dueMs ?? Infinity;
     if (dueMsOf(finding) > nowMs) return;
 
     const others = this.#unpaged(found).filter((other) => other !== finding);
     const isTaken = this.#list.open("page").some((page) => keysOf(page).includes(finding.key));
     // Its cause may have been seen a moment later.
-    const isCause = (other: Finding) =>
+    const isCause = (other: KeyedProblem) =>
       matches(finding.causes, other.key) && dueMsOf(other) < dueMsOf(finding) + HOLD_MS;
     if (isTaken || others.some((other) => isCause(other) && dueMsOf(other) > nowMs)) return;
 
@@ -226,7 +226,7 @@ function essenceOf({ code, level, effects, witnesses }: EntryFacts): string {
   return JSON.stringify([code, level, effects, witnesses]);
 }
 
-function findingOf({ node, text, isPowerCut }: Loss): Finding {
+function findingOf({ node, text, isPowerCut }: Loss): KeyedProblem {
   const common = { level: 1, text, witnesses: [], urgency: "due" } as const;
   if (isPowerCut)
     return { ...common, key: CLUSTER_KEY, code: "node-restarted", title: "The cluster has lost power", causes: [] };
@@ -240,7 +240,11 @@ function findingOf({ node, text, isPowerCut }: Loss): Finding {
   };
 }
 
-function factsOf(cause: Finding, effects: ReadonlyMap<string, 1 | 2>, found: ReadonlyMap<string, Finding>): EntryFacts {
+function factsOf(
+  cause: KeyedProblem,
+  effects: ReadonlyMap<string, 1 | 2>,
+  found: ReadonlyMap<string, KeyedProblem>,
+): EntryFacts {
   const { key, code, level, title, node, resource, command, witnesses } = cause;
   const present = [...effects.keys()].flatMap((effect) => found.get(effect) ?? []);
   const titles = [...new Set(present.sort((first, second) => second.level - first.level).map((one) => one.title))];

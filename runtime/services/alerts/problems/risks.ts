@@ -3,7 +3,6 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { type Fault, faultKey } from "../../../model/status/readiness-schema.ts";
-import type { RiskChange } from "../events.ts";
 import type { ProblemList } from "./list.ts";
 
 /** Further simultaneous faults are only counted. */
@@ -26,6 +25,13 @@ export interface Assessed {
   readonly expected: readonly string[];
   /** Every member has contributed, and no fault awaits its confirmation. Otherwise an absent risk is kept. */
   readonly isConclusive: boolean;
+  readonly text: string;
+}
+
+/** The readiness assessment has found a new problem that puts a failover at risk, or the last such problem is gone. */
+export interface RiskChange {
+  readonly atRisk: boolean;
+  readonly isPlanned?: boolean;
   readonly text: string;
 }
 
