@@ -184,9 +184,13 @@ test("a move to a node that is not ready is announced before anything is changed
     const text = preflightText([result], new Set());
     node.cib = editNodeState(cib, "n2", (one) => withTransientAttribute(one, PREFLIGHT_ATTRIBUTE, text));
 
-    for (const change of [cluster.resources.move("db", { to: "n2" }), cluster.nodes.standby("n1")]) {
+    // After the standby, no node is left for db, which is a second warning.
+    for (const [change, count] of [
+      [cluster.resources.move("db", { to: "n2" }), 1],
+      [cluster.nodes.standby("n1"), 2],
+    ] as const) {
       const { warnings } = await change.preview();
-      assert.equal(warnings.length, 1);
+      assert.equal(warnings.length, count);
       assert.match(warnings.join(), consequence);
       const onDanger = (dangers: readonly string[]) => Promise.reject(new Error(dangers.join()));
       await assert.rejects(change.apply({ onDanger }), { message: warnings.join() });
