@@ -219,17 +219,18 @@ test("an open page outlasts a restart of all nodes, and ends only when its probl
   assert.deepEqual(site.told(), ["links resolved"]);
 });
 
-test("a node that returns with an old list does not revive a page", () => {
-  const site = new Site({ constraints: only("db", "n2") });
-  site.degrade(2, "db", "behind");
-  site.run(2 * LONG_MS);
-  site.lose(1, "left");
-  site.degrade(2, "db", undefined);
-  site.run(INHERITED_CLEAR_MS + LONG_MS);
-  site.restore(1);
-  const told = site.told(INHERITED_CLEAR_MS + LONG_MS).filter((one) => one.startsWith("resource/"));
-  assert.deepEqual(told, ["resource/db warning", "resource/db resolved"]);
-});
+for (const away of [1, 3])
+  test(`n${away} returns with an old list, and does not revive a page`, () => {
+    const site = new Site({ constraints: only("db", "n2") });
+    site.degrade(2, "db", "behind");
+    site.run(2 * LONG_MS);
+    site.lose(away, "left");
+    site.degrade(2, "db", undefined);
+    site.run(INHERITED_CLEAR_MS + LONG_MS);
+    site.restore(away);
+    const told = site.told(INHERITED_CLEAR_MS + LONG_MS).filter((one) => one.startsWith("resource/"));
+    assert.deepEqual(told, ["resource/db warning", "resource/db resolved"]);
+  });
 
 test("a power cut of all nodes is one page", () => {
   const site = new Site();
