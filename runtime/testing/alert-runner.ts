@@ -1,6 +1,6 @@
 // Runs the alert plugins of a test cluster. Each has one recipient that all nodes can reach.
 
-import type { Alert, NotDelivered, Notice } from "../../sdk/mod.ts";
+import type { Alert, NotDelivered } from "../../sdk/mod.ts";
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import type { AlertCall, AlertOutcome } from "../services/calls.ts";
 import type { SinkHost } from "../sim/environment.ts";
@@ -13,7 +13,7 @@ export interface AlertRunnerDeps {
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly worlds: ReadonlyMap<string, FakeWorld>;
   readonly calls: VirtualCalls;
-  readonly onDelivery: (node: string, recipient: string, message: Alert | Notice, outcome: AlertOutcome) => void;
+  readonly onDelivery: (node: string, recipient: string, alert: Alert, outcome: AlertOutcome) => void;
 }
 
 export class AlertRunner implements SinkHost {
@@ -42,15 +42,9 @@ export class AlertRunner implements SinkHost {
     const world = worlds.get(id);
     if (recipient === undefined || world === undefined) throw new Error(`there is no recipient ${id}`);
 
-    const { spec } = recipient.sink;
-    const events = spec.deliver !== undefined;
-    const notices = spec.notify !== undefined;
-    if (call.verb === "check") {
-      respond({ outcome: "done", abilities: { events, notices, reminders: notices && spec.reminders === true } });
-      return;
-    }
-    if (!(call.verb === "notify" ? notices : events)) {
-      respond({ outcome: "refused", reason: `${spec.name} has no function ${call.verb}.` });
+    const { alert } = call;
+    if (alert === undefined) {
+      respond({ outcome: "done" });
       return;
     }
 
@@ -58,14 +52,13 @@ export class AlertRunner implements SinkHost {
     this.#states.set(id, state);
     const running = calls.begin({
       context: { ...world.context(parameters[id] ?? {}), node: this.#node, resource: id },
-      invoke: async (ctx) =>
-        await (call.verb === "notify" ? spec.notify?.(call.notice, ctx) : spec.deliver?.(call.alert, ctx)),
+      invoke: async (ctx) => await recipient.sink.spec.deliver(alert, ctx),
       timeoutMs: call.timeoutMs,
       state,
       ended: (result) => {
         this.#running.delete(call.id);
         const outcome = outcomeOf(result);
-        onDelivery(this.#node, id, call.verb === "notify" ? call.notice : call.alert, outcome);
+        onDelivery(this.#node, id, alert, outcome);
         respond(outcome);
       },
     });

@@ -1,7 +1,6 @@
 // Builds the CIB for the services of a test cluster.
 
 import { type Element, element } from "../kernel/cib/element.ts";
-import { PROBLEMS } from "../model/edits/alert-kinds.ts";
 import type { ClusterSetup, Service } from "./types.ts";
 
 /** Id of the fence device. */
@@ -90,11 +89,9 @@ function constraintsOf(id: string, service: Service, resources: Readonly<Record<
 }
 
 function alertsOf(alerts: NonNullable<ClusterSetup["alerts"]>): Element[] {
-  const list = Object.entries(alerts).map(([id, { sink, problems }]) => {
-    const flag = element("nvpair", { id: `${id}-${PROBLEMS}`, name: PROBLEMS, value: "true" });
-    const meta = problems ? [element("meta_attributes", { id: `${id}-meta_attributes` }, [flag])] : [];
-    return element("alert", { id, path: `systole:${sink.spec.name}` }, meta);
-  });
+  const list = Object.entries(alerts).map(([id, { sink }]) =>
+    element("alert", { id, path: `systole:${sink.spec.name}` }),
+  );
   return list.length === 0 ? [] : [element("alerts", {}, list)];
 }
 

@@ -7,7 +7,6 @@ import type {
   AnyResourceAgentSpec,
   ArbiterSpec,
   FenceDeviceSpec,
-  NoticeSinkSpec,
   Plugin,
   ResourceReport,
   UnknownState,
@@ -43,9 +42,7 @@ export interface Fencing {
 
 /** An alert sink under test. */
 export interface Recipient {
-  readonly sink: Plugin<"alert", AlertSinkSpec | NoticeSinkSpec>;
-  /** Sends problems to `notify` instead of events to `deliver`, as `systole alert add --problems`. */
-  readonly problems?: boolean;
+  readonly sink: Plugin<"alert", AlertSinkSpec>;
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates the fake server that receives the alerts. All nodes reach it. */
   readonly world: () => FakeWorld;
