@@ -24,7 +24,7 @@ export interface ProblemNotice extends Omit<AlertFacts, "planned"> {
   readonly sinceEpochMs: number;
   readonly node?: string;
   readonly resource?: string;
-  /** The first step of the fix. */
+  /** The first step of the fix. Absent once the problem is resolved. */
   readonly command?: string;
 }
 

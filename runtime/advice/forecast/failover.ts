@@ -14,7 +14,7 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
-import { spareStandbys } from "../../model/records/retries.ts";
+import { bannedStandbys } from "../../model/records/retries.ts";
 import type { Steps } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -227,11 +227,11 @@ function cibAfterLoss(situation: Situation, { node, survivors: { standing }, age
   return withAttributes(edited.cib, { ...quorum, "dc-uuid": `${standing.coordinator}` });
 }
 
-/** Lifts the bans that remain only to keep the services of the lost node from moving, as the coordinator would. */
-function standbyEdits({ services, report }: Situation, cib: Element, lost: string): CibEdit[] {
+/** Lifts the bans that keep the services of the lost node from their standbys, as the coordinator would. */
+function standbyEdits({ services }: Situation, cib: Element, lost: string): CibEdit[] {
   const leaving = [...services.values()].filter(({ running }) => running.has(lost));
   return nodeStates(cib).flatMap((state) => {
-    const spare = spareStandbys(state, report.epochMs).filter((resource) => leaving.some(({ id }) => id === resource));
+    const spare = bannedStandbys(state).filter((resource) => leaving.some(({ id }) => id === resource));
     return spare.flatMap((resource) => clearingEdits(cib, { nodeId: idOf(state), resource }));
   });
 }

@@ -7,6 +7,7 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
+import { hasFailedLately } from "../../model/records/retries.ts";
 import type { Evidence } from "../../model/status/readiness-schema.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import type { GraphAction } from "../../services/transition.ts";
@@ -18,6 +19,7 @@ import { someNames } from "./wording.ts";
 
 export const UNCHECKED = "preflight-unavailable";
 const IN_REPLICA = "It runs in a container that does not exist yet.";
+const RETRIED = "Its last start there failed less than five minutes ago, and would be tried again.";
 
 /** A start that is not known to work. */
 export interface RiskyStart {
@@ -50,7 +52,8 @@ function isProven(cib: Element, moment: Moment, primitive: string, node: string)
 /**
  * Judges one action of a failover. The first case that applies decides:
  * - A start whose preflight check has failed is `not-ready`.
- * - It is `unknown` if the node may lack its watchdog lease, or the service's monitor cannot tell its state.
+ * - It is `unknown` if the node may lack its watchdog lease, the service's monitor cannot tell its state, or its start
+ *   has lately failed there.
  * - A passed check means no risk, unless the running instance would not start again. That is `not-ready` too.
  * - Without a conclusive check, a successful drill (a test move to that node) means no risk.
  * - Else the start is `unchecked` if only a start could tell, and `unknown` otherwise.
@@ -72,7 +75,8 @@ export function startRisk(
 
   const result = preflightOf(cib, primitive.id, node, moment);
   const monitorDoubt = unknownOn && `Its monitor cannot tell on ${unknownOn}, and so may confirm no start.`;
-  const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? monitorDoubt);
+  const retryDoubt = hasFailedLately(cib, node, primitive.id, 1_000 * moment.nowEpochSeconds) ? RETRIED : undefined;
+  const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? monitorDoubt ?? retryDoubt);
   if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
 
   // `ready` with a reason means that the instance runs there, but would not start again.

@@ -59,14 +59,17 @@ export function findingsOf(cib: Element, status: ClusterStatus, members: readonl
   const silent = members.filter(({ problems }) => problems === undefined).map(({ node }) => node);
   const subjects = subjectsOf(cib, status);
   const inMaintenance = keysInMaintenance(cib, status, subjects);
-  const isExpected = expectedIn(cib, status);
+  const isExpected = expectedIn(status);
+  // The services are down until the missing nodes have booted.
+  const isAwaiting = formatStartWait(cib) !== undefined;
 
   const sort = (found: Problem, witness?: string): Sorted[] => {
     const topic = OF_TRANSIT.has(found.code) ? undefined : topicOf(found, subjects);
     if (topic === undefined) return [];
 
-    const isPlanned = isExpected(found) || (matches(inMaintenance, topic.key) && !isEndOfWork(found));
-    const urgency = isPlanned ? "planned" : SLOW.has(found.code) ? "slow" : "due";
+    const isPlanned = isExpected(found) || (matches(inMaintenance, topic.key) && found.code !== "patch-halted");
+    const isSlow = SLOW.has(found.code) && !(found.code === "node-offline" && isAwaiting);
+    const urgency = isPlanned ? "planned" : isSlow ? "slow" : "due";
     return [{ ...topic, problem: found, witness, urgency }];
   };
 
@@ -84,11 +87,6 @@ export function findingsOf(cib: Element, status: ClusterStatus, members: readonl
     inMaintenance,
     silent,
   };
-}
-
-/** Whether the problem is that planned work has failed to end. */
-function isEndOfWork({ code }: Problem): boolean {
-  return code === "maintenance-overdue" || code === "patch-halted";
 }
 
 function subjectsOf(cib: Element, { resources, nodes }: ClusterStatus): Subjects {
@@ -114,6 +112,8 @@ function subjectsOf(cib: Element, { resources, nodes }: ClusterStatus): Subjects
 function keysInMaintenance(cib: Element, status: ClusterStatus, { ofResource }: Subjects): string[] {
   // After `cluster stop --start-again`, the services should run as soon as the nodes have booted.
   const isAwaited = formatStartWait(cib) !== undefined || (isTrue(noteOf(cib, "startAgain")) && !status.quorum.primary);
+  // A maintenance that should have ended excuses nothing.
+  if (status.readiness?.faults.some(({ code }) => code === "maintenance-overdue")) return [];
   if (status.maintenance || (holdOf(cib) !== undefined && !isAwaited)) return ["*"];
 
   const isLeftAlone = (resource: ResourceStatus) => resource.maintenance || !resource.managed;
@@ -123,7 +123,7 @@ function keysInMaintenance(cib: Element, status: ClusterStatus, { ofResource }: 
 }
 
 /** Returns whether a problem follows from planned work, or from a missing node, which is a problem of its own. */
-function expectedIn(cib: Element, status: ClusterStatus): (found: Problem) => boolean {
+function expectedIn(status: ClusterStatus): (found: Problem) => boolean {
   const { nodes, resources, quorum, plannedWork } = status;
   const resting = new Set(nodes.filter(({ standby, maintenance }) => standby || maintenance).map(({ name }) => name));
   const lacksNode = resting.size > 0 || nodes.some(({ kind, state }) => kind === "member" && state !== "online");
@@ -133,7 +133,7 @@ function expectedIn(cib: Element, status: ClusterStatus): (found: Problem) => bo
     const { code, level, node = "", resource = "" } = found;
     if (code === "no-quorum") return quorum.waitingFor !== undefined;
     if (code === "not-primary") return !quorum.established;
-    if (code === "node-offline") return resting.has(node) || holdOf(cib) !== undefined;
+    if (code === "node-offline") return resting.has(node);
     if (code === "link-lost") return lacksNode;
     if (code === "resource-degraded" && level === 1)
       return plannedWork !== undefined || (lacksNode && replicated.has(baseId(resource)));
@@ -167,7 +167,7 @@ function findingOf([key, all]: readonly [string, readonly Sorted[]]): KeyedProbl
     code,
     level,
     // Alerts leave the cluster, so they do not quote a service's output.
-    title: withoutOutput(title),
+    title: code === "maintenance-overdue" ? "The maintenance is overdue" : withoutOutput(title),
     text: [...texts.map(withoutOutput), ...more].join(" "),
     ...given({ node, resource, command }),
     witnesses: [...new Set(all.flatMap(({ witness }) => witness ?? []))],

@@ -17,7 +17,7 @@ export interface Subjects {
 }
 
 /** The causes that can explain nearly anything. */
-export const OUTAGES = [CLUSTER_KEY, nodeKey("*")];
+export const OUTAGES = [CLUSTER_KEY, nodeKey("*"), "maintenance-overdue"];
 
 export const resourceKey = (id: string): string => `resource/${id}`;
 export const FENCING: Topic = { key: "fencing", causes: OUTAGES };

@@ -26,7 +26,7 @@ export type CommonCause = keyof typeof COMMON_CAUSES | LeftBehind;
 
 function commonCauseParts(cause: CommonCause) {
   if (typeof cause === "string") return COMMON_CAUSES[cause];
-  const fix = "No command is needed. This one starts the services now.";
+  const fix = "They start by themselves then. This command starts them now.";
   return { cause: sentence(capitalized(cause.text)), fix, command: cause.command };
 }
 

@@ -86,10 +86,15 @@ export function isOld({ sinceEpochMs }: RetryRecord, epochMs: number): boolean {
   return epochMs >= sinceEpochMs + MAX_RETRY_DELAY_MS;
 }
 
-/** The resources that run elsewhere, and whose ban from this node is old. */
-export function spareStandbys(nodeState: Element, epochMs: number): string[] {
-  const spare = [...retriesIn(nodeState)].filter(([, record]) => record.state === "standby" && isOld(record, epochMs));
-  return spare.map(([resource]) => resource);
+/** The resources that run elsewhere, and whose ban from this node a failover would lift. */
+export function bannedStandbys(nodeState: Element): string[] {
+  return [...retriesIn(nodeState)].filter(([, { state }]) => state === "standby").map(([resource]) => resource);
+}
+
+/** Whether a failover would retry a start that has failed on that node so lately that its cause may still be there. */
+export function hasFailedLately(cib: Element, node: string, resource: string, epochMs: number): boolean {
+  const record = retryOn(cib, node, resource);
+  return record?.state === "standby" && !isOld(record, epochMs);
 }
 
 export function hasRunningRetry(cib: Element): boolean {

@@ -10,6 +10,7 @@ import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import type { RestartReport } from "../../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
+import type { Readiness } from "../../../runtime/model/status/readiness-schema.ts";
 import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { findOutages } from "../../../runtime/services/alerts/outages.ts";
 import type { ProblemEntry } from "../../../runtime/services/alerts/problems/list.ts";
@@ -108,6 +109,7 @@ export class Cluster implements PluginWorld {
   /** What each node has saved of its fencing on this boot. */
   /** The problems that only one member sees. */
   ownProblems: readonly OwnProblems[] = [];
+  readiness: Readiness | undefined;
   readonly #problems = new Map<NodeId, readonly ProblemEntry[]>();
   readonly fencingMemories = new Map<NodeId, FencingMemory>();
   readonly #tickets = new Map<NodeId, TicketSnapshot>();
@@ -317,7 +319,13 @@ export class Cluster implements PluginWorld {
         this.#problems.set(node.id, effect.entries);
         break;
       case "find-problems": {
-        const viewpoint = { ...node, epochMs: EPOCH_MS + this.nowMs, nodes: this.nodes, members: this.ownProblems };
+        const viewpoint = {
+          ...node,
+          epochMs: EPOCH_MS + this.nowMs,
+          nodes: this.nodes,
+          members: this.ownProblems,
+          readiness: this.readiness,
+        };
         back(0, { type: "problems", id: effect.id, ...findingsFrom(viewpoint) });
         break;
       }

@@ -118,7 +118,7 @@ function toldOf({ told = {} }: ProblemEntry, { id }: Sink): number | undefined {
 function noticeOf(page: ProblemEntry, sink: Sink, envelope: Omit<AlertFacts, "text">): ProblemNotice {
   const { key, code, title, text, sinceEpochMs, node, resource, command } = page;
   const severity = page.level === 2 ? "critical" : "warning";
-  const about = given({ node, resource, command });
+  const about = given({ node, resource, command: isOpen(page) ? command : undefined });
   const common = { kind: "problem", ...envelope, key, code, title, severity, sinceEpochMs, ...about } as const;
   // Each coordinator gives the same news the same id.
   const idOf = (news: string) => `${encodeURIComponent(key)}-${sinceEpochMs}-${news}-${sink.id}`;

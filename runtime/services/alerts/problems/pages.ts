@@ -2,6 +2,7 @@
 // coordinator. docs/reference/alert-rules.md has the rules.
 
 import { given } from "../../../kernel/objects.ts";
+import { commandLine } from "../../../model/command-line.ts";
 import { CLUSTER_KEY, type Findings, type KeyedProblem, matches, nodeKey } from "./findings.ts";
 import { type EntryFacts, isOpen, type ProblemEntry, type ProblemList } from "./list.ts";
 
@@ -17,6 +18,7 @@ export const INHERITED_CLEAR_MS = 60_000;
 export const EFFECT_MS = 5 * 60_000;
 
 const MAX_NAMED_EFFECTS = 5;
+const POWER_CUT = `All nodes were down, and have booted again. "${commandLine("incident")}" shows the outage.`;
 
 export interface Instant {
   readonly nowMs: number;
@@ -227,7 +229,7 @@ function essenceOf({ code, level, effects, witnesses }: EntryFacts): string {
 }
 
 function findingOf({ node, text, isPowerCut }: Loss): KeyedProblem {
-  const common = { level: 1, text, witnesses: [], urgency: "due" } as const;
+  const common = { level: 1, text: isPowerCut ? POWER_CUT : text, witnesses: [], urgency: "due" } as const;
   if (isPowerCut)
     return { ...common, key: CLUSTER_KEY, code: "node-restarted", title: "The cluster has lost power", causes: [] };
   return {

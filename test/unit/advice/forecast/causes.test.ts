@@ -63,6 +63,17 @@ function outcome(snapshot: Snapshot): string {
   return [verdict, cause ?? [], pinned.map((id) => `pinned:${id}`), faults.map(({ code }) => code)].flat().join(" ");
 }
 
+const FAILED_START: Setup = {
+  ...WEB,
+  constraints: location("web", "n2", 100),
+  before(cluster) {
+    cluster.onAgentCall = (node, { verb, resource }) =>
+      verb === "start" && resource.id === "web" && node === "n2"
+        ? { outcome: "error", code: "generic", reason: "no disk" }
+        : undefined;
+  },
+};
+
 const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
   "a ban pins a service, and what depends on it": [
     {
@@ -142,18 +153,10 @@ const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
     "fails defect failover-fails",
   ],
   "a failed start bans the other node": [
-    {
-      ...WEB,
-      constraints: location("web", "n2", 100),
-      before(cluster) {
-        cluster.onAgentCall = (node, { verb, resource }) =>
-          verb === "start" && resource.id === "web" && node === "n2"
-            ? { outcome: "error", code: "generic", reason: "no disk" }
-            : undefined;
-      },
-    },
+    { ...FAILED_START, properties: { "start-failure-is-fatal": true } },
     "fails defect failover-fails",
   ],
+  "a start has just failed on the other node, and a failover would try it again": [FAILED_START, "unknown"],
   "the replica has no promotion score": [
     { ...DATABASE, after: set([1, "master-db", "9"]) },
     "fails defect failover-fails",

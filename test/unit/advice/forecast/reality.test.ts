@@ -88,6 +88,7 @@ const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; r
   "failed starts have banned the other nodes": {
     resources: service("keyserver"),
     constraints: location("keyserver", "n2", 100) + location("keyserver", "n3", 50),
+    properties: { "start-failure-is-fatal": true },
     before(cluster) {
       cluster.onAgentCall = (node, { verb, resource }) =>
         verb === "start" && resource.id === "keyserver" && node !== "n1"

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NOT_ASSESSED } from "../../../../runtime/advice/forecast/readiness.ts";
 import { MAX_FINDINGS } from "../../../../runtime/advice/paging/findings.ts";
 import { problem } from "../../../../runtime/advice/table.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
@@ -124,7 +125,7 @@ for (const victim of [1, 2])
     assert.match(site.notices[0]?.text ?? "", /db/);
     site.restore(victim);
     assert.deepEqual(site.told(2 * LONG_MS), [`node/n${victim} resolved`]);
-    assert.equal(site.alertCount, 0);
+    assert.deepEqual([site.alertCount, site.notices.map((notice) => "command" in notice)], [0, [true, false]]);
   });
 
 test("a node that is back within the hold time still pages", () => {
@@ -198,6 +199,24 @@ test("maintenance opens no page, and what remains after it does", () => {
 
   site.setMaintenance(false);
   assert.deepEqual(site.told(4 * LONG_MS), ["resource/db warning"]);
+});
+
+test("a service that is down makes the page of an overdue maintenance critical", () => {
+  const site = new Site({ constraints: only("db", "n1") });
+  site.setMaintenance(true);
+  site.input(1, {
+    type: "attribute",
+    name: reportAttribute("db"),
+    value: reportText({ degraded: "x", unavailable: "x" }),
+  });
+  assert.deepEqual(site.told(2 * LONG_MS), []);
+
+  site.readiness = {
+    ...NOT_ASSESSED,
+    isCurrent: true,
+    faults: [{ code: "maintenance-overdue", text: "", command: "" }],
+  };
+  assert.deepEqual(site.told(), ["maintenance-overdue critical"]);
 });
 
 test("an open page outlasts a restart of all nodes, and ends only when its problem is seen to be gone", () => {
