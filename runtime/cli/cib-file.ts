@@ -1,7 +1,7 @@
 // Reads and validates CIBs from files and standard input.
 
 import { foreignFile } from "../formats/foreign.ts";
-import { MAX_CIB_FILE_BYTES, readText, TextError } from "../formats/text.ts";
+import { decompress, MAX_CIB_FILE_BYTES, readText, TextError } from "../formats/text.ts";
 import { parseXml, XmlError } from "../formats/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Diagnostic, problemText, validateCib } from "../model/validate.ts";
@@ -10,6 +10,7 @@ import { errorText, invalidData, refused, systemCode } from "../os/errors.ts";
 import { withStoredDeviceType } from "../pacemaker-tools/agents/device-names.ts";
 import type { CliIo } from "./io.ts";
 
+const TAR_MAGIC = "ustar";
 const TAR_MAGIC_OFFSET = 257;
 
 function displayName(file: string): string {
@@ -30,8 +31,9 @@ export async function readCibFile(io: CliIo, file: string): Promise<Element> {
 }
 
 export async function readCibDocument(io: CliIo, file: string): Promise<CibDocument> {
-  const read = decode(await readInput(io, file), file);
-  const text = read.startsWith("ustar", TAR_MAGIC_OFFSET) ? await cibInReport(read, file) : read;
+  const plain = decode(decompress, await readInput(io, file), file);
+  const isArchive = plain.toString("latin1", TAR_MAGIC_OFFSET, TAR_MAGIC_OFFSET + TAR_MAGIC.length) === TAR_MAGIC;
+  const text = decode(readText, isArchive ? await cibInReport(plain, file) : plain, file);
   // The file may come from pcs or cibadmin.
   const root = withStoredDeviceType(parse(text, file));
   if (root.name === "configuration") return { cib: element("cib", {}, [root]), text };
@@ -43,13 +45,13 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
 }
 
 /** An archive from `systole report` is accepted in place of a CIB. */
-async function cibInReport(tar: string, file: string): Promise<string> {
+async function cibInReport(tar: Buffer, file: string): Promise<Uint8Array> {
   const { readTar } = await import("../plugin-host/bundling.ts");
   const { PluginError } = await import("../plugin-host/plugin-error.ts");
   try {
-    const entries = await readTar(Buffer.from(tar), file);
+    const entries = await readTar(tar, file);
     const entry = entries.find(({ path }) => /^[^/]+\/cib\.xml$/.test(path));
-    if (entry?.bytes !== undefined) return decode(entry.bytes, file);
+    if (entry?.bytes !== undefined) return entry.bytes;
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
     throw invalidData("packed-unreadable", `${displayName(file)} is corrupt. Use another copy.`);
@@ -77,9 +79,13 @@ export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
   }
 }
 
-function decode(bytes: Uint8Array, file: string): string {
+function decode<Result>(
+  read: (bytes: Uint8Array, maxBytes: number) => Result,
+  bytes: Uint8Array,
+  file: string,
+): Result {
   try {
-    return readText(bytes, MAX_CIB_FILE_BYTES);
+    return read(bytes, MAX_CIB_FILE_BYTES);
   } catch (error) {
     if (error instanceof TextError) throw invalidData(error.code, `${displayName(file)} ${error.message}`);
     throw error;

@@ -68,7 +68,9 @@ function decompressBzip2(bytes: Buffer, maxBytes: number): Buffer {
   return Buffer.concat([...full, chunk.subarray(0, used)]);
 }
 
-function decompress(bytes: Buffer, maxBytes: number): Buffer {
+/** Returns a file that is not compressed as it is. @throws TextError if it is corrupt, or exceeds `maxBytes` */
+export function decompress(file: Uint8Array, maxBytes: number): Buffer {
+  const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
   const packed = COMPRESSION_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (packed === undefined) return bytes;
   try {
@@ -82,7 +84,7 @@ function decompress(bytes: Buffer, maxBytes: number): Buffer {
 
 /** @throws TextError if the file is not UTF-8 text, or exceeds `maxBytes` when decompressed */
 export function readText(bytes: Uint8Array, maxBytes: number): string {
-  const plain = decompress(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), maxBytes);
+  const plain = decompress(bytes, maxBytes);
   // UTF-16 can pass for UTF-8, but has zero bytes.
   if (isUtf8(plain) && !plain.includes(0)) return new TextDecoder().decode(plain);
 
