@@ -148,5 +148,5 @@ export type { Watch } from "./watch.ts";
 
 /** The kinds of plugin. */
 export type PluginKind = "resource-agent" | "fence-device" | "alert" | "arbiter" | "transport";
-export type { Heartbeat, Notice, ProblemNotice } from "./notice.ts";
+export type { Heartbeat, Notice, NoticeFacts, ProblemNotice } from "./notice.ts";
 export { CLEARTEXT_URL, type UnsafeSetting } from "./unsafe-settings.ts";

@@ -3,8 +3,17 @@
 
 import type { AlertFacts } from "./alert-facts.ts";
 
+/** What every notice has. */
+export interface NoticeFacts extends Omit<AlertFacts, "planned"> {
+  /**
+   * A random id of the cluster, which tells sites with the same name apart. A restore from a backup changes it. It is
+   * `test` in the notices of `systole alert test`.
+   */
+  readonly siteId: string;
+}
+
 /** A problem that makes `systole status --check` other than OK, and is not planned work. */
-export interface ProblemNotice extends Omit<AlertFacts, "planned"> {
+export interface ProblemNotice extends NoticeFacts {
   readonly kind: "problem";
   /**
    * Identifies the problem within the cluster, such as `node/n2`. It is the same in all notices about the problem,
@@ -29,7 +38,7 @@ export interface ProblemNotice extends Omit<AlertFacts, "planned"> {
 }
 
 /** A sign of life of a quorate cluster. Its absence shows that a site is dark. */
-export interface Heartbeat extends Omit<AlertFacts, "planned"> {
+export interface Heartbeat extends NoticeFacts {
   readonly kind: "heartbeat";
   /** The time until the next one. */
   readonly intervalMs: number;

@@ -1,8 +1,8 @@
 // Alert sink for Prometheus Alertmanager (API v2), which identifies an alert by its labels.
 //
-// The labels of a problem are its cluster, its key and its severity. All that can change otherwise is an annotation. A
-// warning that becomes critical is therefore a second alert. Both fire until the problem is resolved: to end the
-// warning earlier would send an all-clear to those who are told only of warnings.
+// The labels of a problem are its cluster, the id of the site, its key and its severity. All that can change otherwise
+// is an annotation. A warning that becomes critical is therefore a second alert. Both fire until the problem is
+// resolved: to end the warning earlier would send an all-clear to those who are told only of warnings.
 //
 // Alertmanager compares the end of an alert with its own clock. It does not shorten a firing alert to an end that
 // still lies ahead, so a resolution from a clock that is fast would be lost. Ends are therefore taken from its clock.
@@ -99,7 +99,7 @@ export default defineAlertSink({
     ),
     cluster: Type.Optional(
       Type.String({
-        description: "Value of the label cluster, which no other cluster may have; by default the cluster's name",
+        description: "Value of the label cluster; by default the cluster's name",
         minLength: 1,
       }),
     ),
@@ -121,6 +121,7 @@ export default defineAlertSink({
     if (cluster === undefined)
       throw new AgentError("not-configured", "The cluster has no name: set the instance attribute cluster.");
 
+    const site = { cluster, site_id: notice.siteId };
     const list = (labels: Labels) => fetch(`${url}?${filterFor(labels)}`, requestOptions(params));
     const post = async (alerts: readonly object[]) => {
       const options = requestOptions(params, { "content-type": "application/json" });
@@ -128,11 +129,11 @@ export default defineAlertSink({
     };
 
     if (notice.kind === "heartbeat") {
-      const identity = { alertname: HEARTBEAT, cluster };
+      const identity = { alertname: HEARTBEAT, ...site };
       return await post([heartbeatAlert(notice, identity, serverEpochMs(await list(identity)))]);
     }
 
-    const identity = { alertname: PROBLEM, cluster, problem: notice.key };
+    const identity = { alertname: PROBLEM, ...site, problem: notice.key };
     if (notice.state === "resolved") return await post(resolvedAlerts(notice, identity, await list(identity)));
     const labels = { ...identity, severity: notice.severity };
     return await post([problemAlert(notice, labels, Date.now() + PROBLEM_LIFETIME_MS)]);

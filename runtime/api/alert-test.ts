@@ -117,6 +117,7 @@ function testProblem(sink: Sink, origin: Origin): ProblemNotice {
   return {
     kind: "problem",
     ...facts,
+    siteId: "test",
     key: `test/${node}`,
     state: "open",
     severity: "warning",

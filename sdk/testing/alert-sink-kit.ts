@@ -72,7 +72,8 @@ function factsFor(recipient: string | undefined) {
 export function exampleNotices(recipient?: string): ExampleNotices {
   const facts = factsFor(recipient);
   const sinceEpochMs = Date.UTC(2026, 0, 4, 15, 7, 0);
-  const problem = { kind: "problem", key: "resource/web", resource: "web", sinceEpochMs } as const;
+  const siteId = "00000000-0000-4000-8000-000000000001";
+  const problem = { kind: "problem", key: "resource/web", resource: "web", sinceEpochMs, siteId } as const;
   const down = { ...problem, severity: "critical", code: "resource-stopped", title: "web is down" } as const;
 
   return {
@@ -88,7 +89,7 @@ export function exampleNotices(recipient?: string): ExampleNotices {
     },
     raised: { ...facts(7, "web is down: no node can run it"), ...down, state: "open" },
     resolved: { ...facts(8, "Resolved: web is down"), ...down, state: "resolved" },
-    heartbeat: { ...facts(9, "The cluster is alive"), kind: "heartbeat", intervalMs: 60_000 },
+    heartbeat: { ...facts(9, "The cluster is alive"), kind: "heartbeat", siteId, intervalMs: 60_000 },
   };
 }
 

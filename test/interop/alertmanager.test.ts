@@ -34,7 +34,8 @@ test("a problem pages once, whatever its texts become, and gets one all-clear", 
 
   await send({ ...opened, isReminder: true, code: "other", title: "new", text: "newer", node: "node2" });
   const [alert, ...others] = await manager.firing();
-  const labels = { alertname: "SystoleProblem", cluster: "example", problem: "resource/web", severity: "warning" };
+  const site = { cluster: "example", site_id: opened.siteId };
+  const labels = { alertname: "SystoleProblem", ...site, problem: "resource/web", severity: "warning" };
   assert.deepEqual([alert?.labels, alert?.annotations["code"], others], [labels, "other", []]);
   assert.ok(Date.parse(alert?.endsAt ?? "") > Date.now() + 30 * DAY_MS, "it outlasts a dark site");
 
@@ -53,6 +54,16 @@ test("a warning that becomes critical pages again, and both end only with the pr
   await send(resolved);
   assert.deepEqual(await manager.firing(), []);
   await paged("firing critical", "firing warning", "resolved critical", "resolved warning");
+});
+
+test("a site does not resolve the alert of another with the same name", { skip }, async (t) => {
+  const { manager, send } = await started(t);
+  for (const siteId of ["one", "other"]) await send({ ...raised, siteId });
+  await send({ ...resolved, siteId: "other" });
+  assert.deepEqual(
+    (await manager.firing()).map(({ labels }) => labels["site_id"]),
+    ["one"],
+  );
 });
 
 test("a problem that was never a warning is not resolved as one", { skip }, async (t) => {

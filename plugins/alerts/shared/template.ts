@@ -26,7 +26,7 @@ function valuesOf(message: Alert | Notice, secret: string | undefined): Readonly
   const ofProblem = message.kind === "problem" && {
     // A key has no limit to its length, and a truncated one could stand for two problems.
     problemId: createHash("sha256")
-      .update(JSON.stringify([message.cluster, message.key]))
+      .update(JSON.stringify([message.siteId, message.key]))
       .digest("hex"),
     eventAction: message.state === "open" ? "trigger" : "resolve",
   };

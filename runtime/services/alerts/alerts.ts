@@ -26,7 +26,6 @@ import type { OutagesFound, UnseenLoss } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attributes.ts";
-import { OwnedDegradations } from "./degradations.ts";
 import {
   type AlertEvent,
   attributeChanged,
@@ -45,6 +44,7 @@ import {
 } from "./events.ts";
 import { PlannedWork } from "./planned-work.ts";
 import type { ProblemsFound } from "./problems/findings.ts";
+import { InstanceProblems } from "./problems/instances.ts";
 import { type KeeperEffect, ProblemKeeper } from "./problems/keeper.ts";
 import type { ProblemEntry, ProblemList } from "./problems/list.ts";
 import { Notices } from "./problems/notices.ts";
@@ -54,11 +54,15 @@ import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { FailedRetries } from "./retries.ts";
 import { alertsSection, isWanted, readSinks, type Sink } from "./sinks.ts";
-import { StrayAlerts } from "./strays.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
 /** Further recipients are ignored. */
 export const MAX_RECIPIENTS = 64;
+
+const INSTANCE_EVENTS = {
+  degradation: { begun: "degraded", ended: "recovered", severity: "warning" },
+  stray: { begun: "stray-copy", ended: "stray-copy-ended", severity: "error" },
+} as const;
 
 export interface AlertsConfig {
   readonly self: NodeId;
@@ -111,8 +115,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #sender: string;
   /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
-  readonly #degradations: OwnedDegradations;
-  readonly #strays: StrayAlerts;
+  readonly #instances: InstanceProblems;
   readonly #remotes = new RemoteNodeAlerts();
   readonly #keeper: ProblemKeeper;
   readonly #failedRetries = new FailedRetries();
@@ -133,12 +136,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   constructor(config: AlertsConfig) {
     this.#config = config;
-    this.#degradations = new OwnedDegradations(config.self, this.plannedWork);
-    this.#strays = new StrayAlerts(config.self);
+    this.#instances = new InstanceProblems(config.self, config.problemList, this.plannedWork);
     this.#sender = this.#nodeOf(config.self).name;
     this.#keeper = new ProblemKeeper({
       self: config.self,
       sender: this.#sender,
+      runId: config.runId,
       list: config.problemList,
       isIdle: config.isIdle,
       emit: (effect) => this.#effects.push(effect),
@@ -161,7 +164,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first = earliest(this.#degradations.deadlineMs(), this.#keeper.deadlineMs());
+    let first = earliest(this.#instances.deadlineMs(), this.#keeper.deadlineMs());
     for (const recipient of this.#recipients.values()) first = earliest(first, recipient.deadlineMs());
     return first;
   }
@@ -209,7 +212,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         break;
     }
 
-    if (input.type === "cib" || input.type === "tick") this.#announceHealth(nowMs);
+    if (input.type === "cib" || input.type === "tick" || input.type === "problem-entries")
+      this.#announceInstances(nowMs);
     this.#keeper.proceed(this.#cib, this.#audience(), this.#instant(nowMs));
     for (const recipient of this.#recipients.values()) recipient.proceed(nowMs);
     this.#keeper.flush();
@@ -322,7 +326,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.plannedWork.cibChanged(cib, nowMs + this.#epochOffsetMs);
     this.#configure(cib, nowMs);
     for (const event of this.#remotes.changes(cib)) this.#onMembership(event, nowMs);
-    this.#announceStrays(cib, nowMs);
+    const isConfigured = (node: string) =>
+      this.#config.nodes.some(({ name }) => name === node) || remoteNodes(cib).has(node);
+    this.#keeper.forgetRemoved(isConfigured, nowMs + this.#epochOffsetMs);
 
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
     if (before === undefined || !this.#isCoordinator || !(listening || this.#hasRules)) return;
@@ -336,25 +342,17 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
-  #announceStrays(cib: Element, nowMs: number): void {
-    for (const change of this.#strays.changes(cib)) {
-      const alert = strayChanged(change);
-      const facts = { kind: "operation", text: alert.text, node: change.node, resource: change.instance } as const;
-      if (change.hasEnded) this.#report({ ...facts, code: "stray-copy-ended", severity: "info" });
-      else this.#report({ ...facts, code: "stray-copy", severity: "error" });
-      this.#emit(alert, nowMs, { isAllClear: change.hasEnded });
-    }
-  }
-
-  #announceHealth(nowMs: number): void {
+  #announceInstances(nowMs: number): void {
     if (this.#cib === undefined) return;
-    for (const change of this.#degradations.changes(this.#cib, this.#momentAt(nowMs), nowMs)) {
-      const node = change.remote ?? this.#sender;
-      const alert = withPlanned(healthChanged(change, node), change.isPlanned);
-      const code = change.degraded === undefined ? "recovered" : "degraded";
-      const severity = isFailureAlert(alert) ? "warning" : "info";
-      this.#report({ kind: "operation", code, text: alert.text, severity, node, resource: change.resource });
-      this.#emit(alert, nowMs, { isAllClear: change.degraded === undefined && !change.isPlanned });
+
+    for (const change of this.#instances.changes(this.#cib, this.#momentAt(nowMs), this.#instant(nowMs))) {
+      const { kind, node, resource, reason } = change;
+      const alert = kind === "stray" ? strayChanged(change) : withPlanned(healthChanged(change), change.isPlanned);
+      const { begun, ended, severity } = INSTANCE_EVENTS[kind];
+      const about = { kind: "operation", text: alert.text, node, resource } as const;
+      if (reason === undefined) this.#report({ ...about, code: ended, severity: "info" });
+      else this.#report({ ...about, code: begun, severity: alert.planned ? "info" : severity });
+      this.#emit(alert, nowMs, { isAllClear: reason === undefined && !alert.planned });
     }
   }
 

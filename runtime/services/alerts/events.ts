@@ -13,10 +13,9 @@ import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
-import type { HealthChange } from "./degradations.ts";
 import { MAX_OUTAGE_ALERTS, type Outage } from "./outage-tracker.ts";
+import type { HealthChange, StrayChange } from "./problems/instances.ts";
 import type { RiskChange } from "./problems/risks.ts";
-import type { StrayChange } from "./strays.ts";
 
 /** What the sender adds for each recipient. */
 type Envelope = "deliveryId" | "sequence" | "epochMs" | "timestamp" | "cluster" | "sender" | "recipient";
@@ -103,9 +102,9 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
 const MONITOR_CODES = { running: { healthy: 0, degraded: 190 }, promoted: { healthy: 8, degraded: 191 } } as const;
 
 /** Sent as a monitor result, so that sinks and alert agents need no new kind of alert. */
-export function healthChanged({ resource, promoted, intervalMs, degraded }: HealthChange, node: string): AlertEvent {
+export function healthChanged({ node, resource, promoted, intervalMs, reason }: HealthChange): AlertEvent {
   const codes = MONITOR_CODES[promoted ? "promoted" : "running"];
-  const ok = degraded === undefined;
+  const ok = reason === undefined;
   return {
     kind: "resource",
     node,
@@ -117,9 +116,9 @@ export function healthChanged({ resource, promoted, intervalMs, degraded }: Heal
     status: "done",
     ok,
     execTimeMs: 0,
-    reason: degraded ?? "",
+    reason: reason ?? "",
     degraded: !ok,
-    text: ok ? `${resource} is no longer degraded on ${node}` : degradationText({ resource, node, reason: degraded }),
+    text: ok ? `${resource} is no longer degraded on ${node}` : degradationText({ resource, node, reason }),
   };
 }
 
@@ -156,9 +155,9 @@ export function outageEnded(resource: string, node: string): AlertEvent {
 }
 
 /** Sent as a probe that should have found the resource stopped. */
-export function strayChanged({ instance: resource, node, reason = "", hasEnded }: StrayChange): AlertEvent {
+export function strayChanged({ node, resource, reason }: StrayChange): AlertEvent {
   const probe = { ...PROBE, node, resource, targetRc: OCF.notRunning, execTimeMs: 0 };
-  if (hasEnded) {
+  if (reason === undefined) {
     const text = `${resource} no longer counts as a stray copy on ${node}: it has stopped, or the cluster has taken it over or no longer checks it.`;
     return { ...probe, ok: true, rc: OCF.notRunning, reason: "", text };
   }

@@ -84,6 +84,8 @@ export class Outages {
 
     const ended = alerted.filter(({ key }) => !this.#down.has(key));
     for (const entry of ended) this.#list.end(entry, epochMs);
+    // An all-clear must not hide the outages that were only counted.
+    for (const [resource, entry] of ended.length > 0 ? this.#down : []) if (!isAlerted(resource)) entry.dueMs ??= nowMs;
     return ended.map(({ key }) => key);
   }
 }

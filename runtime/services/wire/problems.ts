@@ -12,8 +12,10 @@ export const problemEntrySchema = Type.Object({
    * - `outage`: a service that recipients with `failures-only` know to be down.
    * - `risk`: an announced danger to a failover.
    * - `fault`: a result of the readiness assessment.
+   * - `degradation`, `stray`: an instance that is degraded, or runs where it should not.
+   * - `site`: no problem. Its key is the id of the site.
    */
-  kind: literals("page", "outage", "risk", "fault"),
+  kind: literals("page", "outage", "risk", "fault", "degradation", "stray", "site"),
   key: Type.String(),
   /** Of two versions of an entry, the one with the higher revision counts. */
   revision: count,
@@ -26,7 +28,7 @@ export const problemEntrySchema = Type.Object({
   node: Type.Optional(cibName),
   resource: Type.Optional(cibName),
   command: Type.Optional(Type.String()),
-  /** A risk was announced only as an effect of planned work. */
+  /** A risk or a degradation was announced only as an effect of planned work. */
   isPlanned: onlyTrue,
   /** The level of each effect of a page, by key. */
   effects: Type.Optional(Type.Record(Type.String(), level)),

@@ -11,7 +11,9 @@ import { reportedCopiesIn, sightingsIn } from "../../../runtime/model/records/pr
 import { straysIn } from "../../../runtime/model/records/preflight/strays.ts";
 import { preflightText } from "../../../runtime/model/records/preflight.ts";
 import { isFailureAlert, strayChanged } from "../../../runtime/services/alerts/events.ts";
-import { StrayAlerts } from "../../../runtime/services/alerts/strays.ts";
+import { PlannedWork } from "../../../runtime/services/alerts/planned-work.ts";
+import { InstanceProblems } from "../../../runtime/services/alerts/problems/instances.ts";
+import { ProblemList } from "../../../runtime/services/alerts/problems/list.ts";
 import { placementOf } from "../../../runtime/services/executor/placement-meta.ts";
 import { pairs } from "../../lab/configuration.ts";
 
@@ -259,9 +261,12 @@ test("a unit that the cluster runs here under another id is no copy", async () =
 
 test("a report lasts without an answer, and ends with the copy or with an operation, with one alert each", async () => {
   const node = start({ resources: unit("app") });
-  const tracker = new StrayAlerts(1);
+  const tracker = new InstanceProblems(1, new ProblemList(), new PlannedWork());
   // One entry for each new alert: true if it reports a failure, false if it reports the end of one.
-  const pages = () => tracker.changes(node.host.cib).map((change) => isFailureAlert(strayChanged(change)));
+  const pages = () =>
+    tracker
+      .changes(node.host.cib, MOMENT, { nowMs: 0, epochMs: 0 })
+      .map((change) => isFailureAlert(strayChanged(change)));
   assert.deepEqual([await node.round(), pages()], [["app"], [true]]);
 
   node.answer = () => "unknown";

@@ -11,7 +11,7 @@ import type { OutageQuery, OutagesFound, ServiceMessage } from "../../messages.t
 import { type AlertEvent, outageAlerts, outageEnded } from "../events.ts";
 import { Outages } from "../outage-tracker.ts";
 import type { ProblemQuery, ProblemsFound } from "./findings.ts";
-import type { ProblemEntry, ProblemList, SaveProblems } from "./list.ts";
+import { BLANK, type ProblemEntry, type ProblemList, type SaveProblems } from "./list.ts";
 import type { Scope } from "./notices.ts";
 import { type Instant, type Loss, Pages } from "./pages.ts";
 import { type Assessed, enterFaults, enterRisks, type RiskChange } from "./risks.ts";
@@ -34,6 +34,8 @@ export type KeeperEffect =
 export interface KeeperDeps {
   readonly self: NodeId;
   readonly sender: string;
+  /** Random. It becomes the id of the site if that has none. */
+  readonly runId: string;
   readonly list: ProblemList;
   /** True if the local controller has no transition in progress. */
   readonly isIdle: () => boolean;
@@ -103,6 +105,8 @@ export class ProblemKeeper {
     const { id, sentMs } = this.#query;
     if (found.id !== id || this.#queryAtMs === undefined) return;
 
+    const { list, runId } = this.#deps;
+    if (list.siteId === undefined) list.begin({ ...BLANK, kind: "site", key: runId }, at.epochMs);
     this.#pages.judge(found, at);
     this.#isCurrent = true;
     const nextMs = Math.min(at.nowMs + POLL_MS, this.#pages.nextMs(at.nowMs));
@@ -144,6 +148,15 @@ export class ProblemKeeper {
       if (!Object.keys(page.told ?? {}).some(has)) list.end({ ...page, told: {} }, at.epochMs);
   }
 
+  /** Nobody else would end the entries about the instances of a node that has been removed. */
+  forgetRemoved(isConfigured: (node: string) => boolean, epochMs: number): void {
+    if (!this.#isCoordinator || !runsServices(this.#standing)) return;
+
+    const { list } = this.#deps;
+    for (const entry of list.open("degradation", "stray"))
+      if (!isConfigured(entry.node ?? "")) list.end(entry, epochMs);
+  }
+
   /** Call at the end of each step. */
   flush(): void {
     const { list, emit } = this.#deps;
@@ -151,7 +164,7 @@ export class ProblemKeeper {
     if (changed.length === 0) return;
 
     emit({ type: "save-problems", entries: list.entries });
-    if (this.#isCoordinator) this.#share(changed);
+    this.#share(this.#isCoordinator ? changed : changed.filter((entry) => list.isWrittenHere(entry)));
   }
 
   #queryProblems(nowMs: number): void {

@@ -20,6 +20,9 @@ export interface SaveProblems {
   readonly entries: readonly ProblemEntry[];
 }
 
+/** The members of an entry that only pages need in full. */
+export const BLANK = { code: "", level: 1, title: "", text: "" } as const;
+
 export const isOpen = ({ endedEpochMs }: ProblemEntry): boolean => endedEpochMs === undefined;
 const idOf = ({ kind, key }: Pick<ProblemEntry, "kind" | "key">): string => `${kind} ${key}`;
 
@@ -37,6 +40,7 @@ function supersedes(entry: ProblemEntry, known: ProblemEntry | undefined): boole
 export class ProblemList {
   readonly #entries: Map<string, ProblemEntry>;
   readonly #changed = new Map<string, ProblemEntry>();
+  readonly #written = new WeakSet<ProblemEntry>();
   #sorted: readonly ProblemEntry[] | undefined;
 
   constructor(saved: readonly ProblemEntry[] = []) {
@@ -51,8 +55,13 @@ export class ProblemList {
     return this.#sorted;
   }
 
-  open(kind: Kind): ProblemEntry[] {
-    return this.entries.filter((entry) => entry.kind === kind && isOpen(entry));
+  open(...kinds: readonly Kind[]): ProblemEntry[] {
+    return this.entries.filter((entry) => kinds.includes(entry.kind) && isOpen(entry));
+  }
+
+  /** Tells this cluster from others of the same name. If two partitions have each chosen one, the older counts. */
+  get siteId(): string | undefined {
+    return this.open("site")[0]?.key;
   }
 
   /** The entry may have ended. */
@@ -71,7 +80,13 @@ export class ProblemList {
   /** The clock orders the changes that two partitions make to one entry. */
   update(entry: Omit<ProblemEntry, "revision">, epochMs: number): void {
     const last = this.#entries.get(idOf(entry))?.revision ?? 0;
-    this.merge([{ ...entry, revision: Math.max(last + 1, Math.round(epochMs)) }]);
+    const next = { ...entry, revision: Math.max(last + 1, Math.round(epochMs)) };
+    this.#written.add(next);
+    this.merge([next]);
+  }
+
+  isWrittenHere(entry: ProblemEntry): boolean {
+    return this.#written.has(entry);
   }
 
   merge(entries: readonly ProblemEntry[]): void {

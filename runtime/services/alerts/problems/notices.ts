@@ -1,7 +1,8 @@
 // Chooses the next notice for one recipient. Nothing is queued: what is due follows from the list of problems, so a
 // notice is never dropped, and a new coordinator continues where the last one has stopped.
 
-import type { AlertFacts, Notice, ProblemNotice } from "../../../../sdk/mod.ts";
+import type { AlertFacts, Notice, NoticeFacts, ProblemNotice } from "../../../../sdk/mod.ts";
+import { assert } from "../../../kernel/assert.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { Sink } from "../sinks.ts";
 import { CLUSTER_KEY } from "./findings.ts";
@@ -57,19 +58,16 @@ export class Notices {
 
     const [[page], { sink }] = [first, subscription];
     const { list, envelope, epochMs } = this.#deps;
+    assert(list.siteId !== undefined, "the site has no id, although findings have been entered");
+    const facts = { ...envelope(sink, nowMs), siteId: list.siteId };
     this.#triedMs.set(page?.key, nowMs);
     if (page === undefined)
-      return {
-        kind: "heartbeat",
-        ...envelope(sink, nowMs),
-        intervalMs: sink.heartbeatMs,
-        text: "The cluster is alive.",
-      };
+      return { kind: "heartbeat", ...facts, intervalMs: sink.heartbeatMs, text: "The cluster is alive." };
 
     // The notice may arrive although its delivery fails, and must then be resolved.
     if (toldOf(page, sink) === undefined)
       list.update({ ...page, told: { ...page.told, [sink.id]: 0 } }, epochMs(nowMs));
-    return noticeOf(page, sink, envelope(sink, nowMs));
+    return noticeOf(page, sink, facts);
   }
 
   delivered(notice: Notice, sink: Sink, nowMs: number): void {
@@ -115,11 +113,11 @@ function toldOf({ told = {} }: ProblemEntry, { id }: Sink): number | undefined {
   return Object.hasOwn(told, id) ? told[id] : undefined;
 }
 
-function noticeOf(page: ProblemEntry, sink: Sink, envelope: Omit<AlertFacts, "text">): ProblemNotice {
+function noticeOf(page: ProblemEntry, sink: Sink, facts: Omit<NoticeFacts, "text">): ProblemNotice {
   const { key, code, title, text, sinceEpochMs, node, resource, command } = page;
   const severity = page.level === 2 ? "critical" : "warning";
   const about = given({ node, resource, command: isOpen(page) ? command : undefined });
-  const common = { kind: "problem", ...envelope, key, code, title, severity, sinceEpochMs, ...about } as const;
+  const common = { kind: "problem", ...facts, key, code, title, severity, sinceEpochMs, ...about } as const;
   // Each coordinator gives the same news the same id.
   const idOf = (news: string) => `${encodeURIComponent(key)}-${sinceEpochMs}-${news}-${sink.id}`;
 

@@ -3,7 +3,7 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { type Fault, faultKey } from "../../../model/status/readiness-schema.ts";
-import type { ProblemList } from "./list.ts";
+import { BLANK, type ProblemList } from "./list.ts";
 
 /** Further simultaneous faults are only counted. */
 const MAX_NAMED = 3;
@@ -34,8 +34,6 @@ export interface RiskChange {
   readonly isPlanned?: boolean;
   readonly text: string;
 }
-
-const BLANK = { level: 1, title: "", text: "" } as const;
 
 /** Identifies a risk without its text, which may quote a changing measurement. */
 const riskKey = ({ code, node = "" }: Fault): string => `${code} ${node}`;
@@ -73,7 +71,7 @@ export function enterRisks(assessed: Assessed, repeats: boolean, list: ProblemLi
 
   const announced = repeats ? faults : changed;
   if (unplanned === undefined && !announced.every(isPlanned))
-    list.begin({ ...BLANK, kind: "risk", key: UNPLANNED, code: "" }, epochMs);
+    list.begin({ ...BLANK, kind: "risk", key: UNPLANNED }, epochMs);
   if (announced.length > 0) return { change: newRisk(announced, announced.every(isPlanned)), isAllClear: false };
   if (before.size === 0 || ended.length < before.size) return undefined;
 

@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
-import { RECOVERY_DELAY_MS } from "../../../../runtime/services/alerts/degradations.ts";
 import { CATCH_UP_MS } from "../../../../runtime/services/alerts/planned-work.ts";
+import { RECOVERY_DELAY_MS } from "../../../../runtime/services/alerts/problems/instances.ts";
+import { isOpen } from "../../../../runtime/services/alerts/problems/list.ts";
+import { INHERITED_CLEAR_MS } from "../../../../runtime/services/alerts/problems/pages.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster } from "../cluster.ts";
 
@@ -87,4 +89,31 @@ test("a stale report and the attributes of replication cause no alert", () => {
   const { cluster, report } = running();
   cluster.input(3, { type: "attribute", name: "replication-web", value: "7" });
   assert.deepEqual(report({ degraded: "behind" }, 1_000, 3), []);
+});
+
+test("a node whose process restarts repeats no alert, and still sends the all-clear", () => {
+  const { cluster, report } = running();
+  const restart = () => {
+    cluster.silence(2);
+    cluster.start(2);
+    cluster.view([1, 2, 3]);
+    cluster.run(3 * RECOVERY_DELAY_MS);
+    assert.deepEqual(cluster.where("web"), ["n2"]);
+  };
+  const aboutHealth = (alerts: Alert[]) => alerts.flatMap((alert) => ("degraded" in alert ? [alert.degraded] : []));
+  report({ degraded: "behind" });
+
+  restart();
+  assert.deepEqual(aboutHealth(report({ degraded: "behind" }, 2 * INHERITED_CLEAR_MS)), []);
+  restart();
+  assert.deepEqual(aboutHealth(report({}, INHERITED_CLEAR_MS)), [false]);
+});
+
+test("every member stores a degradation, until it ends", () => {
+  const { cluster, report } = running();
+  const stored = () => cluster.nodes.map(({ machine }) => machine.problemEntries.filter(isOpen).map(({ key }) => key));
+  report({ degraded: "behind" });
+  assert.deepEqual(stored(), [["n2 web"], ["n2 web"], ["n2 web"]]);
+  report({});
+  assert.deepEqual(stored(), [[], [], []]);
 });

@@ -105,6 +105,18 @@ test("many outages at once are a handful of alerts", () => {
   assert.equal(started(ids.map((id) => service(id)).join(""), ids.map(nowhere).join("")).pager.length, 5);
 });
 
+test("an outage that was only counted gets its alert when a named one ends", () => {
+  const ids = Array.from({ length: 6 }, (_, at) => `s${at}`);
+  const ends = meta("ends", "outage-ends", "true");
+  const { cluster, pager } = started(ids.map((id) => service(id)).join(""), ids.map(nowhere).join(""), undefined, ends);
+  pager.length = 0;
+
+  const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "s0-n1" }];
+  cluster.input(1, { type: "change", request: { id: "1", edits: [{ edit: "delete", path }], who: "root", why: "" } });
+  cluster.run(LONG_MS);
+  assert.deepEqual(pager, ["monitor s0 0", "monitor s5 7"]);
+});
+
 test("nodes that leave cleanly are no failure, but the loss of quorum is", () => {
   const { cluster, pager } = started("");
   cluster.kill(3);

@@ -128,6 +128,18 @@ for (const victim of [1, 2])
     assert.deepEqual([site.alertCount, site.notices.map((notice) => "command" in notice)], [0, [true, false]]);
   });
 
+test("the id of a site outlasts its coordinator and a restart of all nodes", () => {
+  const site = new Site({ settings: { problems: "true", heartbeat: "10s" } });
+  site.lose(1);
+  site.run(LONG_MS);
+  for (const id of [2, 3]) site.kill(id);
+  site.restore(...ALL);
+  site.run(LONG_MS);
+
+  assert.deepEqual([...new Set(site.notices.map(({ sender }) => sender))], ["n1", "n2"]);
+  assert.equal(new Set(site.notices.map(({ siteId }) => siteId)).size, 1);
+});
+
 test("a node that is back within the hold time still pages", () => {
   const site = new Site();
   site.lose(3);
@@ -309,7 +321,13 @@ test("a page ends with its last recipient", () => {
   const edits = [{ edit: "delete", path: [{ name: "configuration" }, { name: "alerts" }] }] as const;
   site.input(1, { type: "change", request: { id: "c", edits, who: "root", why: "" } });
   site.run(1_000);
-  assert.deepEqual(site.node(2).machine.problemEntries.map(isOpen), [false]);
+  assert.deepEqual(
+    site
+      .node(2)
+      .machine.problemEntries.filter(({ kind }) => kind === "page")
+      .map(isOpen),
+    [false],
+  );
 });
 
 test("a sink that takes only notices needs no flag, and is reminded if it asks for that", () => {
