@@ -61,6 +61,25 @@ export function isSticky(members: readonly [Member, ...Member[]]): boolean {
   return !members.reduce((best, member) => (member.priority > best.priority ? member : best)).preempts;
 }
 
+/**
+ * Lets `state MASTER` decide between the members with the highest priority. All priorities and weights are doubled, so
+ * that its one point more changes no other comparison.
+ */
+export function withTieDecided(members: readonly [Member, ...Member[]]): [Member, ...Member[]] {
+  const highest = Math.max(...members.map(({ priority }) => priority));
+  const tied = members.filter(({ priority }) => priority === highest);
+  const masters = tied.filter(({ startsAsMaster }) => startsAsMaster);
+  if (masters.length === 0 || masters.length === tied.length) return [...members];
+
+  const doubled = (member: Member): Member => ({
+    ...member,
+    priority: 2 * member.priority + Number(masters.includes(member)),
+    tracks: member.tracks.map((track) => ({ ...track, weight: 2 * track.weight })),
+  });
+  const [first, ...others] = members;
+  return [doubled(first), ...others.map(doubled)];
+}
+
 class Builder {
   readonly #ids = new Ids();
   readonly #resources: Element[] = [];

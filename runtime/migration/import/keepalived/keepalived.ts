@@ -5,7 +5,7 @@ import { groupBy } from "../../../kernel/objects.ts";
 import { counted } from "../../../model/values/wording.ts";
 import { changed, type Imported, type ImportNote } from "../findings.ts";
 import { type LocalHost, shortName } from "../local-host.ts";
-import { isSticky, type Member, routersXml } from "./configuration.ts";
+import { isSticky, type Member, routersXml, withTieDecided } from "./configuration.ts";
 import type { KeepalivedMachine } from "./machine.ts";
 import { Report } from "./report.ts";
 import { type Router, routersOf } from "./routers.ts";
@@ -131,7 +131,7 @@ function matched(nodes: readonly NodeFile[]): { routers: [Member, ...Member[]][]
         );
       owners.set(place, first.name);
     }
-    routers.push(nodes.length === 1 ? [first, assumedPeer(first)] : [first, ...others]);
+    routers.push(nodes.length === 1 ? [first, assumedPeer(first)] : withTieDecided([first, ...others]));
   }
   return { routers, gaps };
 }

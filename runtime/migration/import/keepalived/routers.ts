@@ -129,7 +129,7 @@ function instanceOf(
 
   const state = statementNamed(block, "state");
   const startsAsMaster = state?.words[1] === "MASTER";
-  report.judge(state, unneeded("The priorities decide where the addresses start."));
+  report.judge(state, taken("It decides only between equal priorities."));
 
   const preemption = statementNamed(block, "preempt", "nopreempt");
   const hasNopreempt = preemption?.words[0] === "nopreempt";

@@ -124,6 +124,18 @@ test("keepalived's includes and the files of its other nodes are read, and their
   assert.match(content, /node="n1" score="150".*node="n2" score="90"/s);
 });
 
+test("state MASTER decides between equal priorities, and a weight of 1 still outweighs it", async () => {
+  const scores = async (priority: number) => {
+    const track = "track_interface {\neth2 weight -1\n}";
+    const main = file("keepalived.conf", instance(`state BACKUP\npriority ${priority}\n${track}`));
+    const peer = file("n2.conf", instance(`state MASTER\npriority 100\n${track}`));
+    const { content } = JSON.parse((await run("import", main, "--node n1 --json --peer", `n2=${peer}`)).out);
+    return [...content.matchAll(/score="(-?\d+)"/g)].map(([, score]) => Number(score));
+  };
+  assert.deepEqual(await scores(100), [200, 201, -2]);
+  assert.deepEqual(await scores(101), [101, 100, -1]);
+});
+
 test("a peer's file that disagrees, includes a file of this machine, or includes itself is refused", async () => {
   const main = file("first.conf", instance(""));
   const refusals = [
