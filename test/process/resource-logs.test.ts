@@ -212,5 +212,7 @@ test("an agent's log lines and stack traces are read from any node, and its unkn
   const api = await connectApi(n2.socketPath);
   t.after(() => api.close());
   const { events } = await api.call("events", ALL_TIME);
-  assert.equal(events.filter(({ code }) => code === "plugin-manifest").length, 1);
+  // The events of two nodes are merged only if they are close in time.
+  const reporters = events.filter(({ code }) => code === "plugin-manifest").flatMap(({ recordedBy }) => recordedBy);
+  assert.deepEqual(reporters.sort(), ["n1", "n2"]);
 });

@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { NOT_ASSESSED } from "../../../../runtime/advice/forecast/readiness.ts";
 import { MAX_FINDINGS } from "../../../../runtime/advice/paging/findings.ts";
 import { problem } from "../../../../runtime/advice/table.ts";
+import { exitNodesEdits, holdEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
+import { orThrow } from "../../../../runtime/os/errors.ts";
 import { POLL_MS } from "../../../../runtime/services/alerts/problems/keeper.ts";
 import { isOpen, knownFaults } from "../../../../runtime/services/alerts/problems/list.ts";
 import { REMINDER_MS } from "../../../../runtime/services/alerts/problems/notices.ts";
@@ -229,6 +231,22 @@ test("a service that is down makes the page of an overdue maintenance critical",
     faults: [{ code: "maintenance-overdue", text: "", command: "" }],
   };
   assert.deepEqual(site.told(), ["maintenance-overdue critical"]);
+});
+
+test("a stop of the cluster pages nobody, but a node that its start waits for does", () => {
+  const site = new Site();
+  for (const editsOf of [(cib) => holdEdits(cib, true), exitNodesEdits]) {
+    const { edits } = orThrow(editsOf(site.node(1).machine.cib));
+    site.input(1, { type: "change", request: { id: `${site.nowMs}`, edits, who: "root", why: "" } });
+    assert.deepEqual(site.told(), []);
+  }
+
+  for (const id of ALL) site.kill(id);
+  site.view([], "left");
+  site.restore(1, 2);
+  assert.deepEqual(site.told(2 * LONG_MS), ["node/n3 critical"]);
+  site.restore(3);
+  assert.deepEqual(site.told(2 * LONG_MS), ["node/n3 resolved"]);
 });
 
 test("an open page outlasts a restart of all nodes, and ends only when its problem is seen to be gone", () => {
