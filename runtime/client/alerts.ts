@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import {
   addAlert,
   alertOption,
@@ -24,6 +25,7 @@ import type { Connection } from "./connection.ts";
 import { ignoring } from "./errors.ts";
 import { type IfMissing, requireSame } from "./existing/compare.ts";
 import { pairMatches } from "./existing/elements.ts";
+import { membersBelow, refuseOlderNodes } from "./older-nodes.ts";
 import { findPlugin } from "./plugins/catalogue.ts";
 import { queryCib, type Session } from "./session.ts";
 
@@ -82,9 +84,15 @@ export function createAlert(session: Session, options: AlertOptions): Change {
   const { problems = false, heartbeat } = options;
   const params = toPairs(options.parameters);
   const alert = { id, path, recipients, params, kinds, failuresOnly, outageEnds, problems, heartbeat };
+  const checkAgent = checkAgents(session, force, ({ text }) => text);
   return new Change(session, {
     edit: (cib) => (options.ifMissing && existingAlert(cib, alert)) || addAlert(cib, alert),
-    check: checkAgents(session, force, ({ text }) => text),
+    async check(now, next) {
+      // An older node would accept these options, and send all events instead.
+      const older = problems || heartbeat !== undefined ? await membersBelow(session, FEATURES.problemList) : [];
+      refuseOlderNodes(older, "send problems or heartbeats", "Upgrade all nodes first.");
+      return await checkAgent(now, next);
+    },
     force,
   });
 }

@@ -127,7 +127,7 @@ export interface OutagesFound {
   readonly outages: readonly {
     readonly resource: string;
     readonly reason: string;
-    /** The stopped resource is unmanaged or in maintenance. Such an entry neither begins an outage nor ends one. */
+    /** It is unmanaged, in maintenance, or kept stopped with all others. Such an entry neither begins an outage nor ends one. */
     readonly isUnmanaged?: true;
   }[];
 }
@@ -136,6 +136,8 @@ export interface OutagesFound {
 export interface UnseenLoss {
   readonly type: "unseen-loss";
   readonly node: string;
+  /** When the first of the present members started again. */
+  readonly backEpochMs: number;
 }
 
 /** The process of this incarnation has crashed, and its unit is about to restart it. */

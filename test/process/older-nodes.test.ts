@@ -102,3 +102,12 @@ test("upgrade check refuses a cluster whose remote node is too old", { skip }, a
 
   assert.equal(JSON.parse(out).error?.code, "node-too-old");
 });
+
+test("a node of 0.4.0 gets no recipient of problems from a newer command", {
+  skip: releaseMissing("ab93ead"),
+}, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  await cluster.startAll(releaseProgram("ab93ead"));
+  const words = "alert add pager systole:webhook --to http://127.0.0.1:1/ --problems --json".split(" ");
+  assert.equal(JSON.parse((await cluster.systole(cluster.node("n1"), ...words)).out).error?.code, "node-too-old");
+});

@@ -52,6 +52,12 @@ const ofFault: Rule = (problem, subjects) => {
   return { key: `${FAILOVER}/${key}`, causes: [...causes, key] };
 };
 
+/** An agent's warning may last for days, so it must not share the page of its service's failures. */
+const ofWarning: Rule = ({ resource = "" }, subjects) => {
+  const { key, causes } = subjects.ofResource(resource);
+  return { key: `attention/${key}`, causes: [...causes, key] };
+};
+
 const RULES: ReadonlyMap<string, Rule> = new Map(
   (
     [
@@ -60,6 +66,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map(
       [ofNode, "remote-key-missing remote-unobserved"],
       [ofResource, "resource-blocked resource-failed resource-failures resource-stopped resources-unprobed no-primary"],
       [ofResource, "resource-unknown instance-unknown role-changing resource-degraded agent-uncallable waits-for-data"],
+      [ofWarning, "resource-warning"],
       [shared("services", "no-fence-device"), "resources-waiting shutdown-lock"],
       [() => FENCING, "fence-device fencing-impaired unfenceable shared-disk-lost"],
       [shared("arbiter"), "arbiter arbiter-unavailable quorum-device"],

@@ -200,7 +200,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         this.#config.problemList.merge(input.entries);
         break;
       case "unseen-loss":
-        this.#onUnseenLoss(input.node, nowMs);
+        this.#onUnseenLoss(input, nowMs);
         break;
       case "assessed":
         this.#announceRisk(input, nowMs);
@@ -258,9 +258,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#emit(event, nowMs);
   }
 
-  #noteLoss(event: AlertEvent, nowMs: number, isPowerCut = false): void {
+  #noteLoss(event: AlertEvent, nowMs: number, powerBackEpochMs?: number): void {
     const { node, text } = event;
-    if (isFailureAlert(event)) this.#keeper.noteLoss({ node, text, isPowerCut, ...this.#instant(nowMs) });
+    if (isFailureAlert(event)) this.#keeper.noteLoss({ node, text, powerBackEpochMs, ...this.#instant(nowMs) });
   }
 
   /** Announces a loss of quorum, except during a cluster stop, which loses quorum on purpose. */
@@ -276,12 +276,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
    * Announces that a node was down without anybody noticing, as in a power cut. The node's return, which was announced
    * before, is then repeated for recipients that keep the last state of each node.
    */
-  #onUnseenLoss(name: string, nowMs: number): void {
+  #onUnseenLoss({ node: name, backEpochMs }: UnseenLoss, nowMs: number): void {
     this.plannedWork.foundUnseenLoss(nowMs + this.#epochOffsetMs);
 
     const member = this.#config.nodes.find((node) => node.name === name);
     const node = member ?? { id: REMOTE_NODE_ID, name };
-    this.#noteLoss(nodeLostUnseen(node), nowMs, member !== undefined);
+    this.#noteLoss(nodeLostUnseen(node), nowMs, member && backEpochMs);
     // A member reports its own loss, and the coordinator reports that of a remote node.
     if (member === undefined ? !this.#isCoordinator : member.id !== this.#config.self) return;
     this.#emit(nodeLostUnseen(node), nowMs);

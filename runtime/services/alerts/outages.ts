@@ -18,7 +18,7 @@ export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinute
   const { maintenance, stopAll } = propertiesIn(configuration);
   // After `cluster stop --start-again`, the services should run as soon as the cluster is back.
   const wait = formatStartWait(cib);
-  if (stopAll && wait === undefined) return [];
+  const isLeftAlone = maintenance || (stopAll && wait === undefined);
 
   const { resources } = yield* statusSteps(cib, standing, { epochMs, zoneMinutes });
   const { primitives } = yield* Configured.of(configuration);
@@ -35,7 +35,7 @@ export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinute
     );
 
     // If only unmanaged primitives are down, the entry is marked, and neither begins an outage nor ends one.
-    const reason = maintenance ? undefined : reasonOf(resource, managed, primitives);
+    const reason = isLeftAlone ? undefined : reasonOf(resource, managed, primitives);
     if (reason !== undefined) return [{ resource: resource.id, reason: wait ? `${reason}; ${wait}` : reason }];
 
     const unmanaged = reasonOf(resource, enabled, primitives);

@@ -144,11 +144,14 @@ export class Recorder {
    */
   async #announceLoss(node: string, marks: readonly Mark[]): Promise<void> {
     const { config, host, hasShutDown } = this.#deps;
-    const [previous, current] = marks.filter((mark) => mark.kind === "started" && mark.node === node).slice(-2);
+    const startsOf = (name: string) => marks.filter((mark) => mark.kind === "started" && mark.node === name);
+    const [previous, current] = startsOf(node).slice(-2);
     const isOwn = node === config.self.name;
     if (isOwn && previous && current && (await hasShutDown(previous.epochMs, current.epochMs))) return;
 
-    host.announce({ type: "unseen-loss", node });
+    const members = config.nodes.filter(({ id }) => host.standing?.view.members.some((member) => member.id === id));
+    const backEpochMs = Math.min(epochMs(), ...members.flatMap(({ name }) => startsOf(name).at(-1)?.epochMs ?? []));
+    host.announce({ type: "unseen-loss", node, backEpochMs });
   }
 
   async #read({ replayer }: Replica): Promise<AvailabilityRecord> {

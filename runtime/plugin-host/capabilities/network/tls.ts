@@ -49,6 +49,11 @@ export function tlsConnection(grants: Grants, asked: TlsOptions = {}): Handshake
   if (!ca && tls.pinSha256 === undefined) options.secureContext = trustStore.contextFor(options);
 
   if (tls.pinSha256 !== undefined || tls.verify === false) options.rejectUnauthorized = false;
+  else if (ca && !ca.includes("-----BEGIN "))
+    throw new AgentError(
+      "generic",
+      "`ca` is not a certificate in PEM. For a file, set the parameter to secret:file:PATH.",
+    );
   if (serverName !== undefined) options.checkServerIdentity = (_, shown) => checkServerIdentity(serverName, shown);
   if (tls.verifyName === false) options.checkServerIdentity = () => undefined;
   return options;

@@ -40,8 +40,8 @@ interface Sighting {
 export interface Loss extends Instant {
   readonly node: string;
   readonly text: string;
-  /** No node has seen it, because all were down. */
-  readonly isPowerCut: boolean;
+  /** Set if no node has seen it, because all were down: when the first came back. */
+  readonly powerBackEpochMs: number | undefined;
 }
 
 export class Pages {
@@ -111,10 +111,10 @@ export class Pages {
     }
   }
 
-  /** Whether a page has told of the loss. A node that returns long after a power cut has had a page of its own. */
+  /** Whether a page has told of the loss. A node that returns late learns of a power cut whose page may have ended. */
   #isCovered(loss: Loss): boolean {
     const keys = [findingOf(loss).key, nodeKey(loss.node)];
-    const sinceEpochMs = loss.epochMs - (loss.isPowerCut ? EFFECT_MS : 0);
+    const sinceEpochMs = loss.powerBackEpochMs ?? loss.epochMs;
     return this.#list.entries.some(
       (page) =>
         page.kind === "page" &&
@@ -228,7 +228,8 @@ function essenceOf({ code, level, effects, witnesses }: EntryFacts): string {
   return JSON.stringify([code, level, effects, witnesses]);
 }
 
-function findingOf({ node, text, isPowerCut }: Loss): KeyedProblem {
+function findingOf({ node, text, powerBackEpochMs }: Loss): KeyedProblem {
+  const isPowerCut = powerBackEpochMs !== undefined;
   const common = { level: 1, text: isPowerCut ? POWER_CUT : text, witnesses: [], urgency: "due" } as const;
   if (isPowerCut)
     return { ...common, key: CLUSTER_KEY, code: "node-restarted", title: "The cluster has lost power", causes: [] };

@@ -58,6 +58,11 @@ for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
   });
 }
 
+test("a path in the place of an authority's certificate is named as the cause", { skip }, async (t) => {
+  const parameters = { ...(await listening(t, createTlsServer(certificate(t)))), transport: "tls", ca: "/etc/ca.pem" };
+  assert.match(JSON.stringify(await notifierFor(t, "syslog")(raised, parameters)), /secret:file:/);
+});
+
 const SERVERS: readonly (readonly [does: string, serve: (socket: Socket) => void, outcome: string])[] = [
   ["closes at once", (socket) => socket.resume().end(), "error"],
   ["resets the connection at the message", (socket) => socket.on("data", () => socket.resetAndDestroy()), "error"],

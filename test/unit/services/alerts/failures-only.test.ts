@@ -7,10 +7,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { idOf } from "../../../../runtime/model/cib/elements.ts";
 import { nodeState } from "../../../../runtime/model/cib/status-section.ts";
+import { holdEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
 import { historiesOf } from "../../../../runtime/model/history/entries.ts";
 import { settledIn } from "../../../../runtime/model/records/preflight/strays.ts";
 import { PREFLIGHT_ATTRIBUTE, preflightText } from "../../../../runtime/model/records/preflight.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
+import { orThrow } from "../../../../runtime/os/errors.ts";
 import { HOLD_MS } from "../../../../runtime/services/alerts/problems/pages.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { quotedOutput } from "../../../../sdk/quoted-output.ts";
@@ -117,6 +119,15 @@ test("an outage that was only counted gets its alert when a named one ends", () 
   assert.deepEqual(pager, ["monitor s0 0", "monitor s5 7"]);
 });
 
+test("a stop of the cluster neither begins an outage nor ends one", () => {
+  const ends = meta("ends", "outage-ends", "true");
+  const { cluster, pager } = started(service("db") + service("web"), nowhere("db"), undefined, ends);
+  const { edits } = orThrow(holdEdits(cluster.node(1).machine.cib, false));
+  cluster.input(1, { type: "change", request: { id: "1", edits, who: "root", why: "" } });
+  cluster.run(2 * LONG_MS);
+  assert.deepEqual([pager, cluster.where("web")], [["monitor db 7"], []]);
+});
+
 test("nodes that leave cleanly are no failure, but the loss of quorum is", () => {
   const { cluster, pager } = started("");
   cluster.kill(3);
@@ -185,7 +196,7 @@ test("an unseen loss is sent by one node, and ends the planned work of the start
     assert.deepEqual(planned(), [true, true, true]);
 
     all.length = 0;
-    for (const id of [1, 2, 3]) cluster.input(id, { type: "unseen-loss", node });
+    for (const id of [1, 2, 3]) cluster.input(id, { type: "unseen-loss", node, backEpochMs: EPOCH_MS });
     cluster.run(1_000);
     assert.deepEqual([pager, all], [[`${node} lost`], [`${node} lost`, `${node} member`]]);
     assert.deepEqual(planned(), [false, false, false]);

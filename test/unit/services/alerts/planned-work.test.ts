@@ -303,7 +303,7 @@ test("a node that boots late after a power cut is no planned work, up to a limit
     const { cluster, report, pages } = settled();
     cluster.kill(3);
     cluster.view([1, 2]);
-    for (const id of [1, 2]) cluster.input(id, { type: "unseen-loss", node: "n1" });
+    for (const id of [1, 2]) cluster.input(id, { type: "unseen-loss", node: "n1", backEpochMs: 0 });
     cluster.run(delayMs);
     cluster.start(3);
     cluster.view([1, 2, 3]);

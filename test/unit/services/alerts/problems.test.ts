@@ -21,7 +21,7 @@ import { MAX_ATTEMPTS, MAX_BACKOFF_MS } from "../../../../runtime/services/alert
 import type { AlertOutcome, SinkAbilities } from "../../../../runtime/services/calls.ts";
 import type { Notice } from "../../../../sdk/mod.ts";
 import { quotedOutput } from "../../../../sdk/quoted-output.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, EPOCH_MS } from "../cluster.ts";
 
 /** Long enough to open or to resolve a page. */
 const LONG_MS = HOLD_MS + 2 * POLL_MS;
@@ -281,13 +281,29 @@ for (const away of [1, 3])
     assert.deepEqual(told, ["resource/db warning", "resource/db resolved"]);
   });
 
-test("a power cut of all nodes is one page", () => {
+test("each power cut of all nodes is one page, also if a node learns of it late", () => {
   const site = new Site();
-  for (const id of ALL) site.kill(id);
-  site.restore(...ALL);
-  site.run(2_000);
-  for (const id of ALL) for (const node of ["n1", "n2"]) site.input(id, { type: "unseen-loss", node });
-  assert.deepEqual(site.told(2 * EFFECT_MS), ["cluster warning", "cluster resolved"]);
+  const learn = (backEpochMs: number) => {
+    for (const id of ALL) for (const node of ["n1", "n2"]) site.input(id, { type: "unseen-loss", node, backEpochMs });
+    return site.told(2 * LONG_MS);
+  };
+
+  for (let cut = 0; cut < 2; cut += 1) {
+    for (const id of ALL) site.kill(id);
+    site.restore(...ALL);
+    const backEpochMs = EPOCH_MS + site.nowMs;
+    site.run(2_000);
+    assert.deepEqual([learn(backEpochMs), learn(backEpochMs)], [["cluster warning", "cluster resolved"], []]);
+  }
+});
+
+test("an agent's warnings on all nodes share a page, which hides no failure of the service", () => {
+  const site = new Site({ constraints: only("db", "n1") });
+  const warning = (node: string) => problem("resource-warning", "db", { resource: "db", node, warning: "kept" });
+  site.ownProblems = ["n2", "n3"].map((node) => ({ node, problems: [warning(node)] }));
+  assert.deepEqual(site.told(), ["attention/resource/db warning"]);
+  site.degrade(1, "db", "behind");
+  assert.deepEqual(site.told(), ["resource/db warning"]);
 });
 
 test("a node without quorum pages, and the quorate cluster sends the all-clear", () => {
