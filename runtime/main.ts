@@ -442,7 +442,7 @@ async function assemble(
   run.follow(host, network, ended);
   host.start();
   attachMachineChecks(served);
-  closers.push(followVirtualIps(config, host, log), guardVirtualIps({ self, host, remotes, log }));
+  closers.push(followVirtualIps({ self, host, remotes, log }), guardVirtualIps({ self, host, remotes, log }));
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });

@@ -10,6 +10,7 @@
 
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
+import type { Network } from "./network.ts";
 import type { Permissions } from "./permissions.ts";
 import type { PreflightResult } from "./preflight-result.ts";
 import type { ProcessLimits } from "./process-limits.ts";
@@ -373,6 +374,11 @@ export interface Placement {
    */
   readonly wasUnmanaged?: true;
   /**
+   * Set in a monitor while this node may not start resources, as without quorum. Another node may be taking the
+   * resource over, so the agent must not draw clients to this one.
+   */
+  readonly lacksQuorum?: true;
+  /**
    * The virtual IPs that groups and mandatory colocations tie to the resource, unless they could be meant for another
    * server.
    */
@@ -436,6 +442,7 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly sp
     }
   > &
   If<Has<P, "listen">, { readonly tcp: TcpServer }> &
+  If<Has<P, "network">, { readonly network: Network }> &
   If<Has<P, "unix">, { readonly unix: UnixClient; readonly http: Http }> &
   If<Has<P, "read">, { readonly fs: FileReader }> &
   If<Has<P, "write">, { readonly fs: FileWriter }> &

@@ -30,6 +30,7 @@ const PERMISSIONS = shapeOf<Permissions>({
   limits: true,
   net: true,
   listen: true,
+  network: true,
   unix: true,
   read: true,
   write: true,

@@ -94,6 +94,16 @@ export {
 export type * from "./files.ts";
 export { basicAuthorization, retryWhileBusy } from "./http-client.ts";
 export { matchesSchema, parseJson } from "./json.ts";
+export {
+  type AddressOwner,
+  type AssignedAddress,
+  isInSubnet,
+  type Network,
+  type NetworkInterface,
+  type NewAddress,
+  type Route,
+  type RouteFailure,
+} from "./network.ts";
 export { Deprecated, Duration, Renamed, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";

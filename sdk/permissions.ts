@@ -41,6 +41,12 @@ export interface Permissions {
   readonly net?: readonly string[];
   /** Local endpoints for `ctx.tcp.listen`: `"{address}:{port}/tcp"`. Port `0` is a free port that the system picks. */
   readonly listen?: readonly string[];
+  /**
+   * Interfaces and addresses for `ctx.network`: `"read {device}"`, `"address {address} on {device}"` (add, remove and
+   * announce), `"probe {gateway} on *"`, `"routes {device}"`. A parameter may hold several addresses, separated by
+   * spaces; their prefix lengths are ignored.
+   */
+  readonly network?: readonly string[];
   /** Unix sockets for `ctx.unix.connect`, and for `ctx.http.request` with `socketPath`, in the form of `read`. */
   readonly unix?: readonly string[];
   /**
@@ -93,6 +99,7 @@ export const PERMISSION_KINDS = [
   "limits",
   "net",
   "listen",
+  "network",
   "unix",
   "read",
   "write",

@@ -163,6 +163,11 @@ export function withAdmission(host: Pick<NodeHost, "stopping">, handlers: ApiHan
   return { ...handlers, ...Object.fromEntries(methods.map((method) => [method, admitting(method)])) };
 }
 
+/** The releases below `FEATURES.acceptingParameters`. Offline and remote nodes count too, and have no level. */
+function hasOlderNodes({ host }: NodeApiDeps): boolean {
+  return mayRunRelease(host.cib, /^0\.[0-4]\./);
+}
+
 function pluginHandlers(deps: NodeApiDeps) {
   const { plugins } = deps;
   return {
@@ -175,8 +180,15 @@ function pluginHandlers(deps: NodeApiDeps) {
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
-    "plugin-offer": ({ bytes, signatures }) =>
-      withPluginErrors(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures)),
+    "plugin-offer": async ({ bytes, signatures }) => {
+      const offer = await withPluginErrors(
+        plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures),
+      );
+      // A node below `FEATURES.networkCapability` could not load it.
+      if (offer.plugin.permissions["network"] === undefined || !hasOlderNodes(deps)) return offer;
+      const text = `A node may still run 0.4.0, which does not know the permission network of ${offer.plugin.name}. Upgrade all nodes first.`;
+      throw new SystoleError("node-too-old", text);
+    },
     "plugin-version": async ({ sha512 }) => ({
       plugins: [await withPluginErrors(plugins.trust.versions.describe(sha512))],
     }),
@@ -283,12 +295,10 @@ async function findProblems(
   const manifests = await withPluginErrors(
     Promise.all(candidates.map((sha512) => deps.plugins.trust.versions.manifestOf(sha512))),
   );
-  // The releases below `FEATURES.acceptingParameters`. Offline and remote nodes count too, and have no level.
-  const hasOlderNodes = mayRunRelease(deps.host.cib, /^0\.[0-4]\./);
   return [
     ...foreignManagerProblems(configuration),
     ...unknownSecretProblems(configuration, deps.host.cib),
-    ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests, hasOlderNodes)),
+    ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests, hasOlderNodes(deps))),
   ];
 }
 

@@ -60,4 +60,6 @@ export const FEATURES = {
   nameCauses: 9,
   /** A node serves the journal of a unit with the output of its resource. */
   journals: 9,
+  /** A node has `ctx.network`, and its ip-address saves routes as objects. */
+  networkCapability: 9,
 } as const;

@@ -8,14 +8,13 @@ import { virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import type { NodeLosses } from "../model/status/losses.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
 import { EXIT } from "../os/errors.ts";
-import type { Log } from "../os/log.ts";
-import { announceAddress } from "../os/neighbours.ts";
+import { announcementProblem } from "../os/neighbours.ts";
 import { momentNow } from "../os/time-zone.ts";
 import { realTimers } from "../os/timers.ts";
 import { watchNetwork } from "../os/watch/network.ts";
-import { AddressAnnouncer } from "./address-announcer.ts";
+import { RPC_METHODS } from "../protocol/peer/rpc.ts";
+import { AddressAnnouncer, type AnnouncerDeps } from "./address-announcer.ts";
 import { Carriers } from "./carriers.ts";
-import type { NodeConfig } from "./config/config.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./network/outdated-incarnation.ts";
 import type { NetworkLink } from "./network/worker-link.ts";
 import type { NodeHost } from "./node-host.ts";
@@ -94,14 +93,21 @@ export function endIfCopy(host: NodeHost): () => void {
   });
 }
 
-/** Publishes the state of the links that virtual IPs need, and announces these addresses again after a partition. */
-export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
+/** Publishes the state of the links that virtual IPs need, and announces these addresses when a node returns. */
+export function followVirtualIps({ self, host, remotes, log }: StrayDeps): () => void {
   const deps = { self, host, timers: realTimers, moment: momentNow };
-  const warn = (text: string) => log.write("warn", text, { code: "not-announced" });
-  const followers = [
-    new Carriers({ ...deps, network: watchNetwork }),
-    new AddressAnnouncer({ ...deps, announce: announceAddress, warn }),
-  ];
+  const announce: AnnouncerDeps["announce"] = (addresses, remote, isLast) => {
+    // If a remote node cannot announce, its monitors report that.
+    if (remote !== undefined)
+      return void remotes
+        .request(remote, "announce", { addresses }, RPC_METHODS.announce.timeoutMs)
+        .catch(() => undefined);
+
+    const problem = announcementProblem(addresses);
+    const text = `${addresses.join(", ")} could not be announced (${problem}). Neighbours may still send to another node.`;
+    if (problem !== undefined && isLast) log.write("warn", text, { code: "not-announced" });
+  };
+  const followers = [new Carriers({ ...deps, network: watchNetwork }), new AddressAnnouncer({ ...deps, announce })];
   const stops = followers.map((follower) => host.events.listen({ changed: () => follower.changed() }));
   return () => {
     for (const stop of stops) stop();

@@ -39,8 +39,6 @@ const MFD_CLOEXEC = 1;
 
 // Linux: sys/socket.h.
 const AF_UNIX = 1;
-const AF_PACKET = 17;
-const SOCKADDR_LL_BYTES = 20;
 const SOCK_DGRAM_CLOEXEC = 2 | 0x8_0000;
 const SOCK_STREAM_CLOEXEC_NONBLOCK = 1 | 0x8_0000 | 0x800;
 const MSG_DONTWAIT_NOSIGNAL = 0x40 | 0x4000;
@@ -86,7 +84,6 @@ interface CLibrary {
     length: Uint32Array,
   ) => number;
   readonly setAttribute: (path: string, name: string, value: Uint8Array, size: number, flags: number) => number;
-  readonly interfaceIndex: (name: string) => number;
   readonly memoryFile: (name: string, flags: number) => number;
   readonly close: (descriptor: number) => number;
   readonly end: (code: number) => void;
@@ -114,7 +111,6 @@ const library = nativeCalls((koffi): CLibrary => {
     setAttribute: c.func(
       "int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)",
     ),
-    interfaceIndex: c.func("unsigned int if_nametoindex(const char *name)"),
     memoryFile: c.func("int memfd_create(const char *name, unsigned int flags)"),
     close: c.func("int close(int descriptor)"),
     end: c.func("void _exit(int code)"),
@@ -210,28 +206,9 @@ export function controlDevice(descriptor: number, request: number, value: Int32A
  * Returns 0 or an errno: EAGAIN if the receiver's queue is full.
  */
 export function sendDatagram(path: string, text: string): number {
-  return sendOnce(library(), AF_UNIX, unixAddress(path.replace(/^@/, "\0")), Buffer.from(text));
-}
-
-/** Sends one Ethernet frame to a hardware address, without blocking. Returns 0 or an errno. */
-export function sendFrame(device: string, etherType: number, to: Uint8Array, payload: Uint8Array): number {
   const c = library();
-  const index = c.interfaceIndex(device);
-  if (index === 0) return constants.errno.ENODEV;
-
-  // struct sockaddr_ll of packet(7).
-  const address = new Uint8Array(SOCKADDR_LL_BYTES);
-  const fields = new DataView(address.buffer);
-  const isLittle = endianness() === "LE";
-  fields.setUint16(0, AF_PACKET, isLittle);
-  fields.setUint16(2, etherType);
-  fields.setInt32(4, index, isLittle);
-  address.set([to.length, ...to], 11);
-  return sendOnce(c, AF_PACKET, address, payload);
-}
-
-function sendOnce(c: CLibrary, family: number, address: Uint8Array, bytes: Uint8Array): number {
-  const socket = c.socket(family, SOCK_DGRAM_CLOEXEC, 0);
+  const [address, bytes] = [unixAddress(path.replace(/^@/, "\0")), Buffer.from(text)];
+  const socket = c.socket(AF_UNIX, SOCK_DGRAM_CLOEXEC, 0);
   if (socket < 0) return c.errno();
   const sent = c.sendTo(socket, bytes, bytes.length, MSG_DONTWAIT_NOSIGNAL, address, address.length);
   const problem = sent < 0 ? c.errno() : 0;

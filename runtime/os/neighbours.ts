@@ -1,88 +1,141 @@
-// Tells the neighbours on a link that an address of this machine is here: a gratuitous ARP request (RFC 5227), or an
-// unsolicited neighbour advertisement (RFC 4861). It needs CAP_NET_RAW, and no program.
+// Tells the neighbours on a link that an address of this machine is here, and asks them who else has one. It needs
+// CAP_NET_RAW, and no program.
+//
+// Sources: packet(7), socket(7), and "Linux Socket Filtering" in the kernel's networking guide.
 
-import { isIP, isIPv4, SocketAddress } from "node:net";
-import { constants, networkInterfaces } from "node:os";
-import { tryOrUndefined } from "./best-effort.ts";
-import { sendFrame } from "./native.ts";
+import { constants as fsConstants } from "node:fs";
+import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AddressOwner } from "../../sdk/network.ts";
+import { groupBy } from "../kernel/objects.ts";
+import { errorText } from "./errors.ts";
+import { readAddresses } from "./network/addresses.ts";
+import {
+  announcement,
+  ETHER_TYPE,
+  type Frame,
+  ICMPV6,
+  IPV6_HEADER_BYTES,
+  NEIGHBOUR,
+  parseClaim,
+  probe,
+} from "./network/frames.ts";
+import { shortest } from "./network/ip.ts";
+import { allLinks, KERNEL, type Link } from "./network/links.ts";
+import { checked, encodeNumber } from "./network/netlink.ts";
+import { type Filter, systemCalls } from "./watch/descriptors.ts";
 
-const ETHER_TYPE = { arp: 0x0806, ipv4: 0x0800, ipv6: 0x86dd } as const;
-const BROADCAST = Buffer.alloc(6, 0xff);
-const ALL_NODES = { address: "ff02::1", hardware: Buffer.from([0x33, 0x33, 0, 0, 0, 1]) };
-const NO_HARDWARE = "00:00:00:00:00:00";
-const ICMPV6 = 58;
-const NEIGHBOUR_ADVERTISEMENT = 136;
-const OVERRIDE_FLAG = 0x20;
-const TARGET_HARDWARE_OPTION = 2;
+const AF_PACKET = 17;
+const SOCK_DGRAM_CLOEXEC = 2 | 0x8_0000;
+const SOCKADDR_LL_BYTES = 20;
+const SOL_SOCKET = 1;
+const SO_ATTACH_FILTER = 26;
+/** Short, because a stop waits for the monitor that probes. A neighbour answers within a few milliseconds. */
+const PROBE_MS = 50;
+/** Enough for any answer. */
+const FRAME_BYTES = 256;
+/** More than a socket's buffer holds. */
+const MAX_FRAMES = 4_096;
 
-function uint16(value: number): Buffer {
-  return Buffer.from([value >> 8, value & 0xff]);
+/** It receives nothing until it is bound to a protocol. */
+function openPacketSocket(): number {
+  return checked(systemCalls().socket(AF_PACKET, SOCK_DGRAM_CLOEXEC | fsConstants.O_NONBLOCK, 0));
 }
 
-function canonical(address: string): string | undefined {
-  const family = isIPv4(address) ? "ipv4" : "ipv6";
-  return isIP(address) === 0 ? undefined : new SocketAddress({ address, family }).address;
+/** struct sockaddr_ll. */
+function linkAddress({ index }: Link, etherType: number, to: Buffer = Buffer.alloc(0)): Buffer {
+  const start = [encodeNumber(AF_PACKET, 2), Buffer.from([etherType >> 8, etherType & 0xff]), encodeNumber(index)];
+  return Buffer.concat([...start, Buffer.from([0, 0, 0, to.length]), to], SOCKADDR_LL_BYTES + to.length);
 }
 
-function bytesOf(address: string): Buffer {
-  if (isIPv4(address)) return Buffer.from(address.split(".").map(Number));
+/** Never closed: the kernel waits for all CPUs before it releases a packet socket, which takes milliseconds. */
+let sender: number | undefined;
 
-  const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter((group) => group !== ""));
-  const groups = [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => "0"), ...tail];
-  return Buffer.concat(groups.map((group) => uint16(Number.parseInt(group, 16))));
+function send(link: Link, { etherType, to, payload }: Frame): void {
+  const address = linkAddress(link, etherType, to);
+  sender ??= openPacketSocket();
+  checked(systemCalls().sendTo(sender, payload, payload.length, 0, address, address.length));
 }
 
-function arpAnnouncement(hardware: Buffer, address: Buffer): Buffer {
-  const ethernet = uint16(1);
-  const request = uint16(1);
-  const lengths = Buffer.from([hardware.length, address.length]);
-  const header = [ethernet, uint16(ETHER_TYPE.ipv4), lengths, request];
-  return Buffer.concat([...header, hardware, address, Buffer.alloc(hardware.length), address]);
+/** The caller must know that the link has these addresses. Throws NetworkError. */
+export function announce(link: Link, addresses: readonly string[]): void {
+  if (link.hasNeighbours) for (const address of addresses) send(link, announcement(link, address));
 }
 
-function checksum(bytes: Buffer): number {
-  let sum = 0;
-  for (let at = 0; at < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
-  return ~sum & 0xffff;
-}
-
-function neighbourAdvertisement(hardware: Buffer, address: Buffer): Buffer {
-  // Type, code, two bytes of checksum (filled in below), and four of flags.
-  const start = Buffer.from([NEIGHBOUR_ADVERTISEMENT, 0, 0, 0, OVERRIDE_FLAG, 0, 0, 0]);
-  const message = Buffer.concat([start, address, Buffer.from([TARGET_HARDWARE_OPTION, 1]), hardware]);
-  const ends = [address, bytesOf(ALL_NODES.address)];
-  message.writeUInt16BE(checksum(Buffer.concat([...ends, uint16(message.length), uint16(ICMPV6), message])), 2);
-
-  // Receivers drop it unless its hop limit is 255.
-  const header = [Buffer.from([0x60, 0, 0, 0]), uint16(message.length), Buffer.from([ICMPV6, 255])];
-  return Buffer.concat([...header, ...ends, message]);
-}
-
-/**
- * Announces the address on each interface that has it and has neighbours. Returns the name of the error if one could
- * not be sent.
- */
-export function announceAddress(given: string): string | undefined {
-  const wanted = canonical(given);
-  for (const [label, entries = []] of Object.entries(networkInterfaces())) {
-    const found = entries.find(({ address, mac }) => address === wanted && mac !== NO_HARDWARE);
-    if (found === undefined) continue;
-
-    const [device = label] = label.split(":");
-    const hardware = Buffer.from(found.mac.replaceAll(":", ""), "hex");
-    const address = bytesOf(found.address);
-    const errno =
-      found.family === "IPv4"
-        ? sendFrame(device, ETHER_TYPE.arp, BROADCAST, arpAnnouncement(hardware, address))
-        : sendFrame(device, ETHER_TYPE.ipv6, ALL_NODES.hardware, neighbourAdvertisement(hardware, address));
-    if (errno !== 0) return Object.entries(constants.errno).find(([, value]) => value === errno)?.[0] ?? `${errno}`;
+/** Announces the addresses on each interface that has them. Returns the reason if that fails. */
+export function announcementProblem(addresses: readonly string[]): string | undefined {
+  try {
+    const wanted = new Set(addresses.filter((address) => isIP(address) !== 0).map(shortest));
+    for (const { address, index } of readAddresses()) {
+      const link = wanted.has(address) ? KERNEL.linkAt(index) : undefined;
+      if (link?.isRunning) announce(link, [address]);
+    }
+    return undefined;
+  } catch (error) {
+    return errorText(error);
   }
-  return undefined;
 }
 
-/** Never throws, although listing the interfaces can fail, as when the process has no free file descriptor. */
 export function announceAddresses(addresses: readonly string[]): { readonly isSent: boolean } {
-  const problems = tryOrUndefined(() => addresses.map(announceAddress));
-  return { isSent: problems?.every((problem) => problem === undefined) === true };
+  return { isSent: announcementProblem(addresses) === undefined };
+}
+
+/** A classic BPF program that passes only neighbour advertisements, because other traffic would crowd them out. */
+function onlyAdvertisements(): Filter {
+  const [loadByte, skipUnlessEqual, keepBytes] = [0x30, 0x15, 0x06];
+  const steps = [
+    [loadByte, 0, 6],
+    [skipUnlessEqual, 3, ICMPV6],
+    [loadByte, 0, IPV6_HEADER_BYTES],
+    [skipUnlessEqual, 1, NEIGHBOUR.advertisement],
+    [keepBytes, 0, FRAME_BYTES],
+    [keepBytes, 0, 0],
+  ] as const;
+  const parts = steps.flatMap(([code, skip, value]) => [
+    encodeNumber(code, 2),
+    Buffer.from([0, skip]),
+    encodeNumber(value),
+  ]);
+  return { count: steps.length, program: Buffer.concat(parts) };
+}
+
+/** Sends frames of one type, and resolves with the claims that arrive soon after. */
+async function ask(link: Link, etherType: number, frames: readonly Frame[]) {
+  const calls = systemCalls();
+  const socket = openPacketSocket();
+  try {
+    if (etherType === ETHER_TYPE.ipv6)
+      checked(calls.setFilter(socket, SOL_SOCKET, SO_ATTACH_FILTER, onlyAdvertisements()));
+    const local = linkAddress(link, etherType);
+    checked(calls.bind(socket, local, local.length));
+    for (const frame of frames) send(link, frame);
+    await sleep(PROBE_MS);
+
+    const received: Buffer[] = [];
+    while (received.length < MAX_FRAMES) {
+      const payload = Buffer.alloc(FRAME_BYTES);
+      const length = calls.receive(socket, payload, payload.length, 0);
+      if (length < 0) break;
+      received.push(payload.subarray(0, length));
+    }
+    return received.flatMap((payload) => parseClaim(etherType, payload, link.hardware.length) ?? []);
+  } finally {
+    calls.closeInThread(socket, () => undefined);
+  }
+}
+
+/** The other hosts on the link that have one of the addresses. Rejects with NetworkError. */
+export async function findOwners(link: Link, addresses: readonly string[]): Promise<AddressOwner[]> {
+  const frames = link.hasNeighbours ? addresses.map((address) => probe(link, address)) : [];
+  const answers = [...groupBy(frames, ({ etherType }) => etherType)].map(([type, some]) => ask(link, type, some));
+  const wanted = new Set(addresses.map(shortest));
+  const claims = (await Promise.all(answers)).flat().filter(({ address }) => wanted.has(address));
+
+  // A second interface of this machine in the same network answers too.
+  const own = claims.length === 0 ? [] : allLinks();
+  const foreign = claims.filter(({ hardware }) => !own.some((one) => one.hardware.equals(hardware)));
+  return [...new Map(foreign.map(({ address, hardware }) => [address, hardware]))].map(([address, hardware]) => ({
+    address,
+    hardwareAddress: hardware.toString("hex").replace(/..(?!$)/g, "$&:"),
+  }));
 }

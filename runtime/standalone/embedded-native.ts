@@ -20,10 +20,10 @@ let descriptor: number | undefined;
 
 /**
  * A pattern for a system call begins with a word, as in `status /srv`. A daemon needs native calls too, for its token
- * and to find its ports.
+ * and to find its ports, and so does `ctx.network`.
  */
-function makesSystemCalls({ daemon, read = [], write = [] }: Permissions): boolean {
-  return daemon !== undefined || [...read, ...write].some((pattern) => /^\w+ /.test(pattern));
+function makesSystemCalls({ daemon, network, read = [], write = [] }: Permissions): boolean {
+  return (daemon ?? network) !== undefined || [...read, ...write].some((pattern) => /^\w+ /.test(pattern));
 }
 
 /**

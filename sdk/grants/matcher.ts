@@ -9,7 +9,14 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
-import { type GrantRequest, needsFlag, PAIR_SEPARATOR, type PathRequest, PROXY_PREFIX } from "./requests.ts";
+import {
+  type GrantRequest,
+  type NetworkRequest,
+  needsFlag,
+  PAIR_SEPARATOR,
+  type PathRequest,
+  PROXY_PREFIX,
+} from "./requests.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
@@ -213,6 +220,17 @@ function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, va
   );
 }
 
+/** Matches `USE DEVICE` or `USE ADDRESS on DEVICE`. */
+function networkMatches(pattern: string, { use, device, address }: NetworkRequest, values: Values): boolean {
+  const [, granted, addresses, devices = ""] = /^(\w+) (?:(\S+) on )?(\S+)$/.exec(pattern) ?? [];
+  if (granted !== use || !expand(devices, values).some((expanded) => globMatches(expanded, device, ""))) return false;
+  if (address === undefined || addresses === undefined) return address === addresses;
+
+  // A parameter may list several addresses with their prefix lengths. A prefix length never grants a whole subnet.
+  const words = expand(addresses, values).flatMap((expanded) => expanded.match(/(?<!\S)[^\s/]+/g) ?? []);
+  return words.includes(address) || words.some((word) => hostMatches(normalizeHost(word), normalizeHost(address)));
+}
+
 /** Splits an absolute path. The first segment is always empty, and `/` has no other. */
 function segmentsOf(path: string): string[] {
   return path === "/" ? [""] : path.split("/");
@@ -322,6 +340,8 @@ function allows(
       return expand(pattern, values, true).some((expanded) =>
         endpointMatches(expanded, request.address, `${request.port}`, "tcp"),
       );
+    case "network":
+      return networkMatches(pattern, request, values);
     case "read":
     case "write":
     case "unix":

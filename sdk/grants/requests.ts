@@ -3,6 +3,7 @@
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
+import type { Network } from "../network.ts";
 import type { ListenAddress } from "../processes/types.ts";
 import { legacyOptions } from "../standard/net/legacy-tls.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
@@ -105,6 +106,49 @@ export function systemCallRequests(
   return requests;
 }
 
+/** The words with which patterns of `network` begin, each with a verb for messages. */
+const NETWORK_VERBS = {
+  read: "read the interface",
+  address: "add, remove or announce",
+  probe: "probe",
+  routes: "change the routes of",
+} as const;
+
+export interface NetworkRequest {
+  readonly kind: "network";
+  readonly use: keyof typeof NETWORK_VERBS;
+  /** `*` for a call that concerns all interfaces. */
+  readonly device: string;
+  readonly address?: string;
+}
+
+const NETWORK_USES = {
+  read: "read",
+  find: "read",
+  usedByCluster: "read",
+  routes: "read",
+  add: "address",
+  remove: "address",
+  announce: "address",
+  probe: "probe",
+  replaceRoutes: "routes",
+} as const satisfies Record<keyof Network, NetworkRequest["use"]>;
+
+export function isNetworkCall(name: string): name is keyof Network {
+  return Object.hasOwn(NETWORK_USES, name);
+}
+
+/** Requests for a call of `ctx.network`. Its arguments are an interface and its addresses, or only addresses. */
+export function networkRequests(name: keyof Network, [first, second]: readonly unknown[]): GrantRequest[] {
+  const use = NETWORK_USES[name];
+  const device = typeof first === "string" ? first : "*";
+  if (use === "read" || use === "routes") return [{ kind: "network", use, device }];
+
+  const entries: readonly unknown[] = Array.isArray(second) ? second : [];
+  const addresses = entries.map((entry) => String(name === "add" ? Reflect.get(Object(entry), "address") : entry));
+  return addresses.map((address) => ({ kind: "network", use, device, address }));
+}
+
 /** An access that needs a permission. */
 export type GrantRequest =
   | { readonly kind: "run" | "daemon"; readonly program: string; readonly args: readonly string[] }
@@ -119,6 +163,7 @@ export type GrantRequest =
   | { readonly kind: "net"; readonly name: string }
   | { readonly kind: "legacyTls" }
   | { readonly kind: "listen"; readonly address: string; readonly port: number }
+  | NetworkRequest
   | PathRequest
   | { readonly kind: "attributes"; readonly name: string }
   | { readonly kind: "processes"; readonly marker: string };
@@ -268,6 +313,10 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
     case "listen": {
       const endpoint = `${request.address}:${request.port}/tcp`;
       return { action: `listen on ${endpoint}`, line: endpoint };
+    }
+    case "network": {
+      const subject = request.address === undefined ? request.device : `${request.address} on ${request.device}`;
+      return { action: `${NETWORK_VERBS[request.use]} ${subject}`, line: `${request.use} ${subject}` };
     }
     case "unix":
       return { action: `connect to the Unix socket ${request.path}`, line: request.path };

@@ -17,6 +17,7 @@ import type { Permissions } from "../permissions.ts";
 import { createDollar } from "../standard/zx/dollar.ts";
 import { FakeFileSystem } from "./fake-files.ts";
 import { fakeHttp, type ScriptedFetch, type ScriptedOrigin } from "./fake-http.ts";
+import { type FakeInterface, fakeInterface, fakeInterfaces } from "./fake-interfaces.ts";
 import { asProcess, type FakeDaemon, type FakeProcess, fakeDaemon, fakeProcesses } from "./fake-processes.ts";
 import { fakePrograms, type ScriptedRun } from "./fake-programs.ts";
 import { type FakeRecord, fakeRecord } from "./fake-record.ts";
@@ -42,6 +43,8 @@ export interface FakeWorldOptions extends ScriptedNetwork {
   /** Files by path. */
   readonly files?: Readonly<Record<string, string>>;
   readonly processes?: readonly FakeProcess[];
+  /** The interfaces of `ctx.network` by name, such as `{ eth0: { addresses: ["192.0.2.1/24"] } }`. Default: none. */
+  readonly interfaces?: Readonly<Record<string, Partial<FakeInterface>>>;
   /** The other nodes, with their attributes. Default: none. */
   readonly others?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** The running instances of the clone. */
@@ -76,6 +79,8 @@ export interface FakeWorld {
   /** Log lines, as `LEVEL text`. */
   readonly logged: string[];
   readonly files: Map<string, string>;
+  /** The interfaces of `ctx.network`, by name. */
+  readonly interfaces: Map<string, FakeInterface>;
   /** Attributes of this node. */
   readonly attributes: Map<string, string>;
   /** The other nodes and their attributes. A removed node is offline. */
@@ -183,6 +188,7 @@ function fakeCapabilities(deps: FakeDeps, intervalMs: number): Capabilities<Requ
     ...fakeSockets(options, deps.listeners, guard, signal),
     daemon: fakeDaemon(deps),
     fs,
+    network: fakeInterfaces(world.interfaces, guard),
     processes: fakeProcesses(deps),
     attributes: fakeAttributes(deps),
     cluster: fakeCluster(deps),
@@ -274,6 +280,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     commands: [],
     logged: [],
     files,
+    interfaces: new Map(Object.entries(options.interfaces ?? {}).map(([name, one]) => [name, fakeInterface(one)])),
     attributes: new Map(),
     others: new Map(Object.entries(options.others ?? {}).map(([name, set]) => [name, new Map(Object.entries(set))])),
     instances: [...(options.instances ?? [])],

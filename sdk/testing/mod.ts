@@ -18,6 +18,7 @@ export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type KitSetup, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 export type { ReceivedRequest, ScriptedOrigin } from "./fake-http.ts";
+export type { FakeInterface } from "./fake-interfaces.ts";
 export { createFakeNetwork, type FakeNetwork } from "./fake-network.ts";
 export type { ScriptedOutput } from "./fake-programs.ts";
 export type { FakeRecord } from "./fake-record.ts";

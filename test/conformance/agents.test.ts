@@ -3,13 +3,12 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mock, test } from "node:test";
+import { test } from "node:test";
 import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import filesystem from "../../plugins/agents/filesystem/mod.ts";
 import haproxy from "../../plugins/agents/haproxy.ts";
 import httpCheck from "../../plugins/agents/http-check.ts";
-import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import processAgent from "../../plugins/agents/process.ts";
@@ -18,7 +17,6 @@ import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import { AgentError, commandTimeout } from "../../sdk/errors.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
-import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
 
 const READY_URL = "http://127.0.0.1:8080/ready";
@@ -37,75 +35,6 @@ test("filesystem names the processes that keep it busy before the timeout, and n
     [...new Set(world.commands.filter((line) => /^(kill|umount)/.test(line)))],
     ["umount --no-canonicalize /srv/data", "kill -TERM 100 200", "kill -KILL 200"],
   );
-});
-
-test("ip-address repeats its announcement only when a node has rejoined", async () => {
-  const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {}, node3: {} } });
-  const params = { address: "192.0.2.10/24", device: "eth0", source: false, announceFor: 0 };
-  const announcements = async () => {
-    const before = world.commands.length;
-    assert.equal(await ipAddress.spec.monitor(world.context(params)), "running");
-    return world.commands.slice(before).filter((line) => line.startsWith("arping")).length;
-  };
-  await ipAddress.spec.start(world.context(params));
-  const node2 = world.others.get("node2");
-  assert.ok(node2);
-  assert.equal(await announcements(), 0);
-  world.others.delete("node2");
-  assert.equal(await announcements(), 0);
-  world.others.set("node2", node2);
-  assert.equal(await announcements(), 1);
-  assert.equal(await announcements(), 0);
-});
-
-test("ip-address spreads its announcements only if told to, and requests a monitor to repeat them", async () => {
-  for (const announceFor of [0, 3_000]) {
-    const world = createFakeWorld({ commands: fakeIp("eth0") });
-    const context = world.context({ address: "192.0.2.10/24", device: "eth0", source: false, announceFor });
-    const sleeps: number[] = [];
-    await ipAddress.spec.start({ ...context, sleep: async (ms) => void sleeps.push(ms) });
-    assert.equal(world.commands.filter((line) => line.startsWith("arping")).length, announceFor === 0 ? 1 : 3);
-    assert.deepEqual(
-      sleeps.filter((ms) => ms > 5),
-      announceFor === 0 ? [] : [1_000, 2_000],
-    );
-    assert.deepEqual(world.rechecks, [200]);
-  }
-});
-
-test("ip-address waits for arping to exit only if it has not reported its request, or many run", async () => {
-  const countWaits = async (address: string, sent: number): Promise<number> => {
-    const arping = () => ({ stdout: `Sent ${sent} probes\n` });
-    const world = createFakeWorld({ commands: { ...fakeIp("eth0"), arping } });
-    const context = world.context({ address, device: "eth0", source: false, announceFor: 0 });
-    const wait = mock.fn(async () => ({ code: 0 }));
-    await ipAddress.spec.start({ ...context, spawn: async (...args) => ({ ...(await context.spawn(...args)), wait }) });
-    return wait.mock.callCount();
-  };
-  assert.equal(await countWaits("192.0.2.10", 1), 0);
-  assert.equal(await countWaits("192.0.2.10", 0), 1);
-  assert.equal(await countWaits("192.0.2.10 192.0.2.11 192.0.2.12 192.0.2.13 192.0.2.14", 1), 5);
-});
-
-test("ip-address takes 11 programs and no kernel table for a move", async () => {
-  const world = createFakeWorld({ commands: fakeIp("eth0") });
-  const base = world.context({ address: "192.0.2.10/24", device: "eth0", source: false, announceFor: 0 });
-  const context = { ...base, fs: { ...base.fs, readText: (path: string) => assert.fail(path) } };
-
-  await ipAddress.spec.start(context);
-  assert.equal(await ipAddress.spec.monitor(context), "running");
-  await ipAddress.spec.stop(context);
-  assert.equal(await ipAddress.spec.monitor(context), "stopped");
-  // The fake's only address is the first of its network, whose removal also takes a sysctl.
-  assert.equal(world.commands.filter((line) => !line.startsWith("sysctl")).length, 11);
-});
-
-test("ip-address refuses an address that another node has reported as its own", async () => {
-  const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {} } });
-  const context = (address: string) => world.context({ address, device: "eth0", source: false, announceFor: 0 });
-  world.others.set("node2", new Map([[`own-address-${context("").resource}`, "192.0.2.2"]]));
-  await assert.rejects(ipAddress.spec.start(context("192.0.2.2/24")), { code: "not-configured" });
-  await ipAddress.spec.start(context("192.0.2.20/24"));
 });
 
 test("http-check accepts only the expected response", async () => {

@@ -60,7 +60,6 @@ import { FakeTasmota } from "../devices/tasmota.ts";
 import { FakeVcenter, VCENTER_USER } from "../devices/vcenter.ts";
 import { virshWorld } from "../devices/virsh.ts";
 import { fakeSystemctl, httpService, reachable } from "./agent-fakes.ts";
-import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
 import { postgresService } from "./postgresql-fake.ts";
 import { redisService } from "./redis-fake.ts";
@@ -70,7 +69,7 @@ testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
 for (const address of ["192.0.2.10", "2001:db8::00a"]) {
   testResourceAgent(ipAddress, {
     parameters: { address, prefix: 24, device: "eth0" },
-    world: () => createFakeWorld({ commands: fakeIp("eth0") }),
+    world: () => createFakeWorld({ interfaces: { eth0: { addresses: ["192.0.2.1/24"] } } }),
   });
 }
 

@@ -42,10 +42,10 @@ export class AgentHarness {
       onEvent: ({ text }) => this.said.push(text),
       onAttribute: (name, value) =>
         void (value === null ? this.attributes.delete(name) : this.attributes.set(name, value)),
-      // A single-node cluster with no other resources.
+      // A single-node cluster, which lists each resource as running.
       cluster: {
         nodes: () => [{ name: "n1", online: true }],
-        instances: () => [],
+        instances: (instance) => [{ instance, node: "n1", role: "running" }],
         record: () => undefined,
         attribute: (node, name) => (node === "n1" ? this.attributes.get(name) : undefined),
       },

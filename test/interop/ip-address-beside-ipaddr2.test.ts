@@ -1,14 +1,12 @@
-// Compares ip-address with Debian's IPaddr2 in the same scenarios, and tests ip-address without its helper programs.
+// Compares ip-address with Debian's IPaddr2 in the same scenarios, and tests ip-address without any program.
 //
 // A scenario returns its observations: "ok", "stopped" or "error" for each call of the agent, and other values. `ours`
 // lists those expected of the bundled agent, and `theirs` those of the OCF agent if they differ.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
@@ -63,7 +61,6 @@ function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Scenario {
     async play({ resource }) {
       const vip = resource(parameters);
       const started = [await vip("monitor"), await vip("start"), await vip("start"), await vip("monitor")];
-      // Each start announces IPv4 once. Only the first announces IPv6.
       await eventually(() => announcementCount(family) >= (family === "arp" ? 2 : 3), "the announcements", {
         timeoutMs: 20_000,
         state: () => announcementCount(family),
@@ -165,94 +162,30 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   },
 };
 
-/** Agents that find only `ip`, until the test adds more. */
-function withOnlyIp(t: TestContext) {
-  const path = mkdtempSync(join(tmpdir(), "systole-path-"));
-  const install = (program: string) => symlinkSync(sh(`command -v ${program}`), join(path, program));
-  install("ip");
-  const agents = new AgentHarness(path);
-  t.after(async () => {
-    await agents.close();
-    rmSync(path, { recursive: true });
-  });
-  reset();
-  return { agents, install, path };
-}
-
 const skip = ocfAgentMissing("IPaddr2") || requires({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
 
 inNamespaces("ip-address beside IPaddr2", { skip }, () => {
   sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");
   sideBySide({ ours: "ip-address", theirs: "IPaddr2", translate, reset }, SITUATIONS);
 
-  for (const [parameters, program, family] of [
-    [V4, "arping", "arp"],
-    [V6, "sysctl", "ip6"],
+  for (const [parameters, family] of [
+    [V4, "arp"],
+    [V6, "ip6"],
   ] as const) {
-    test(`without ${program} the address works and warns, and is announced once it is installed`, async (t) => {
-      const { agents, install } = withOnlyIp(t);
+    test(`${parameters.address} needs no program, and is not announced by a probe, unmanaged, or without quorum`, async (t) => {
+      const agents = new AgentHarness("/nonexistent");
+      t.after(() => agents.close());
+      reset();
       const vip = agents.resource("ip-address", parameters);
-      const report = () => agents.attributes.get("systole-report-ip-address");
       await vip.does("start");
-      assert.equal(await vip.state(), "running");
-      assert.match(report() ?? "", new RegExp(`degraded.*${program} is not installed`));
-      assert.equal(announcementCount(family), 0);
-      install(program);
-      await eventually(
-        async () => (await vip.state()) === "running" && announcementCount(family) > 0,
-        "an announcement",
-      );
-      assert.equal(report(), undefined);
+
+      const silent = ["unmanaged", "lacks_quorum"].map((name) => ({ meta: { [`systole_placement_${name}`]: "true" } }));
+      for (const options of [{ intervalMs: 0 }, { intervalMs: 0 }, ...silent, {}])
+        assert.equal(await vip.state(options), "running");
+      // Three of the start, and one of the last monitor.
+      await eventually(() => announcementCount(family) >= 4, "the announcements");
+      await vip.does("stop");
+      assert.deepEqual([announcementCount(family), addresses()], [4, STATIC_ADDRESSES]);
     });
   }
-
-  test("monitors repeat an IPv4 announcement, and then stop; one that is lost from eth0 alone is noticed", async (t) => {
-    const { agents, install } = withOnlyIp(t);
-    install("arping");
-    sh("ip address add 192.0.2.10/32 dev lo");
-    t.after(() => sh("ip address del 192.0.2.10/32 dev lo"));
-    const vip = agents.resource("ip-address", V4);
-    const monitors = async (count: number): Promise<number> => {
-      const before = announcementCount("arp");
-      for (let done = 0; done < count; done += 1) assert.equal(await vip.state(), "running");
-      return announcementCount("arp") - before;
-    };
-    await vip.does("start");
-    // `monitors(n)` runs n monitors, and resolves with the number of their announcements.
-    assert.ok((await monitors(4)) >= 2);
-    await monitors(1);
-    assert.equal(await monitors(3), 0);
-    sh(`ip address del ${V4.address} dev eth0`);
-    assert.equal(await vip.state(), "stopped");
-  });
-
-  test("a start ends when its announcements are out, also if arping starts slowly", async (t) => {
-    const { agents, path } = withOnlyIp(t);
-    const script = `#!/bin/sh\n${sh("command -v sleep")} 0.03\nexec ${sh("command -v arping")} "$@"\n`;
-    writeFileSync(join(path, "arping"), script, { mode: 0o755 });
-    // More requests than a resource may run programs at a time.
-    const address = [15, 14, 13, 12, 11, 10].map((host) => `192.0.2.${host}/24`).join(" ");
-    const vip = agents.resource("ip-address", { ...V4, address, announceFor: "3ms" });
-    await vip.does("start");
-    await vip.does("stop");
-    await eventually(() => announcementCount("arp") >= 3, "three announcements", { timeoutMs: 10_000 });
-  });
-
-  test("an arping that fails is a warning with its message", async (t) => {
-    const { agents, path } = withOnlyIp(t);
-    writeFileSync(join(path, "arping"), "#!/bin/sh\necho no socket >&2\nexit 2\n", { mode: 0o755 });
-    const vip = agents.resource("ip-address", V4);
-    await vip.does("start");
-    assert.equal(await vip.state(), "running");
-    assert.match(agents.attributes.get("systole-report-ip-address") ?? "", /degraded.*arping failed: no socket/);
-  });
-
-  test("without sysctl, an address that the kernel removes with ours is added again", async (t) => {
-    const vip = withOnlyIp(t).agents.resource("ip-address", V4);
-    sh("ip address del 192.0.2.1/24 dev eth0");
-    await vip.does("start");
-    sh(`ip address add ${OTHER.address} dev eth0`);
-    await vip.does("stop");
-    assert.equal(addresses(), `${OTHER.address} 2001:db8::1/64`);
-  });
 });

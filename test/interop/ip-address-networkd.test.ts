@@ -10,7 +10,6 @@ import { requires } from "../lab/requires.ts";
 const NETWORKD = "/lib/systemd/systemd-networkd";
 const skip = requires(...SYSTEMD, {
   [NETWORKD]: "systemd",
-  arping: "iputils-arping",
   "/usr/lib/ocf/resource.d/heartbeat/IPaddr2": "resource-agents",
 });
 
@@ -54,10 +53,8 @@ test("a virtual IP that systemd-networkd removes is added again, and nothing res
 
   await t.test("on an interface that it does not manage, the loss is a failure", async () => {
     const since = cluster.watch.events.length;
-    await eventually(() => {
-      sh(`ip address del ${ADDRESSES[0]} dev eth0 || true`);
-      return disturbances(since).length > 0;
-    }, "the resource fails");
+    sh(`ip address del ${ADDRESSES[0]} dev eth0`);
+    await eventually(() => disturbances(since).length > 0, "the resource fails");
 
     await cluster.sh(node, "systole resource cleanup vip --wait");
     await eventually(hasAll, "the resource is recovered");

@@ -10,7 +10,6 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { inNamespaces } from "../lab/namespaces.ts";
-import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
 /** Makes a monitor a probe. */
@@ -48,11 +47,7 @@ function newHost(t: TestContext) {
   });
 }
 
-const skip = requires({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
-
-inNamespaces("ip-address and the node's routes", { skip }, () => {
-  sh("mount -t sysfs sysfs /sys");
-
+inNamespaces("ip-address and the node's routes", {}, () => {
   test("an adopted address is set up like a started one, also after an earlier stop, but not by a probe or while unmanaged", async (t) => {
     reset();
     const before = routes();
@@ -173,6 +168,49 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
     await vip.does("start");
     await vip.does("stop");
     assert.deepEqual(routes(), before);
+  });
+
+  test("a source keeps the settings of its routes, and replaces no route of another interface", async (t) => {
+    reset();
+    t.after(() => sh("ip link del eth1"));
+    sh(`ip link add eth1 up type veth peer name peer1; ip link set peer1 up; ip route add 10.8.0.0/16 dev eth1
+      ip route append 10.8.0.0/16 dev eth0; ip route add 10.9.0.0/16 via 192.0.2.2 mtu 1400 initcwnd 20 realm 7 metric 5
+      ip address add 2001:db8::1/64 dev eth0 nodad; ip route add 2001:db8:9::/64 via 2001:db8::2 pref high expires 900`);
+    const all = () => sh("ip route; ip -6 route show 2001:db8:9::/64").replace(/expires \d+/, "expires");
+    const before = all();
+    const vip = newHost(t)("a", "192.0.2.10/24 2001:db8::10/64");
+
+    await vip.does("start");
+    assert.deepEqual([await vip.state(), sourceFor("10.9.0.1")], ["running", "192.0.2.10"]);
+    assert.equal(sourceFor("2001:db8:9::1"), "2001:db8::10");
+    assert.match(vip.report(), /degraded.*10\.8\.0\.0/);
+    await vip.does("stop");
+    assert.equal(all(), before);
+  });
+
+  test("without `source`, an address with a narrower network is not the source either", async (t) => {
+    reset();
+    const vip = newHost(t)("a", "192.0.2.10/28", "false");
+    await vip.does("start");
+    assert.equal(sourceFor("192.0.2.5"), "192.0.2.1");
+  });
+
+  test("without `source`, addresses yield to the node's own when that is added again, and not to each other", async (t) => {
+    reset();
+    const vip = newHost(t);
+    const both = [vip("a", "192.0.2.10/24", "false"), vip("b", "192.0.2.11/24", "false")];
+    const monitorAll = async () => {
+      for (const one of both) assert.equal(await one.state(), "running");
+      return sourceFor("192.0.2.5");
+    };
+    for (const one of both) await one.does("start");
+
+    sh("echo 1 > /proc/sys/net/ipv4/conf/eth0/promote_secondaries; ip address del 192.0.2.1/24 dev eth0");
+    const alone = await monitorAll();
+    assert.deepEqual([await monitorAll(), await monitorAll()], [alone, alone]);
+    sh("ip address add 192.0.2.1/24 dev eth0");
+    await monitorAll();
+    assert.deepEqual([await monitorAll(), sourceFor()], ["192.0.2.1", "192.0.2.1"]);
   });
 
   test("the address of the node's cluster link is never removed, and any other that was found is", async (t) => {

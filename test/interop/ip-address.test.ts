@@ -1,20 +1,19 @@
-// Tests the ip-address agent with the real `ip` and `arping` in private network namespaces. It adds and removes
-// addresses, and updates a neighbour's stale cache entry, also after a link loss.
+// Tests the ip-address agent in private network namespaces. It adds and removes addresses, resets their connections,
+// updates a neighbour's stale cache entry, and finds a neighbour that has the same address.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, before, describe, type TestContext, test } from "node:test";
+import { writeFileSync } from "node:fs";
+import { after, before, type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
+import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
 
 /** Network namespaces: HERE is the node, THERE its neighbour, and NEXT the next holder of an address. */
-const HERE = `systole-ip-${process.pid}-a`;
-const THERE = `systole-ip-${process.pid}-b`;
-const NEXT = `systole-ip-${process.pid}-c`;
+const HERE = "here";
+const THERE = "there";
+const NEXT = "next";
 const DEVICE = "v0";
 const WRONG_MAC = "02:00:00:00:00:01";
 
@@ -22,18 +21,6 @@ function ip(...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync("ip", args, { encoding: "utf8" });
   assert.equal(status, 0, `ip ${args.join(" ")}: ${stderr}`);
   return stdout;
-}
-
-/** A directory of wrappers that run the programs in this node's namespace. */
-function programsInside(): string {
-  const directory = mkdtempSync(join(tmpdir(), "systole-ip-"));
-  const path = (program: string) => spawnSync("which", [program], { encoding: "utf8" }).stdout.trim();
-  for (const program of ["ip", "arping", "nft", "ss", "sysctl"]) {
-    const text = `#!/bin/sh\nexec ${path("ip")} netns exec ${HERE} ${path(program)} "$@"\n`;
-    writeFileSync(join(directory, program), text);
-    chmodSync(join(directory, program), 0o755);
-  }
-  return directory;
 }
 
 /** Runs a script until the test ends. */
@@ -53,14 +40,12 @@ function connections(port: number): string[] {
   return [...shown.matchAll(/(\S+:\d+) +(\S+):\d+/g)].map(([, from, to]) => `${from} ${to}`).sort();
 }
 
-const skip = requires("namespaces", { arping: "iputils-arping", nft: "nftables" });
-
-describe("ip-address with the real ip", { skip }, () => {
-  let directory = "";
-  let agents: AgentHarness;
+inNamespaces("ip-address with a neighbour", { skip: requires({ nft: "nftables" }) }, () => {
+  const agents = new AgentHarness();
 
   before(async () => {
-    for (const namespace of [HERE, THERE]) ip("netns", "add", namespace);
+    ip("netns", "attach", HERE, `${process.pid}`);
+    ip("netns", "add", THERE);
     ip("-n", HERE, "link", "add", DEVICE, "type", "veth", "peer", "name", DEVICE, "netns", THERE);
     for (const [namespace, address] of [
       [HERE, "192.0.2.1/24"],
@@ -71,14 +56,8 @@ describe("ip-address with the real ip", { skip }, () => {
     }
     ip("-n", THERE, "address", "add", "2001:db8::2/64", "dev", DEVICE, "nodad");
     await linkSettles();
-    directory = programsInside();
-    agents = new AgentHarness(`${directory}:${process.env["PATH"]}`);
   });
-  after(async () => {
-    await agents?.close();
-    rmSync(directory, { recursive: true, force: true });
-    for (const namespace of [HERE, THERE]) if (existsSync(`/run/netns/${namespace}`)) ip("netns", "del", namespace);
-  });
+  after(() => agents.close());
 
   /** Gives the neighbour a stale entry for the address, which `perform` must correct. */
   const assertAnnounces = async (address: string, perform: () => Promise<void>): Promise<void> => {
@@ -206,22 +185,58 @@ describe("ip-address with the real ip", { skip }, () => {
     ip("-n", HERE, "address", "del", "2001:db8::1/64", "dev", DEVICE);
   });
 
-  test("addresses are announced again after a link loss", async () => {
+  test("each recurring monitor announces the addresses, without removing one", async () => {
     const address = "192.0.2.70/24 2001:db8::70/64";
     const resource = agents.resource("ip-address", { address, device: DEVICE }, "healed");
-    await resource.does("start");
-    assert.equal(await resource.state(), "running");
-    ip("-n", THERE, "link", "set", DEVICE, "down");
-    ip("-n", THERE, "link", "set", DEVICE, "up");
-    await linkSettles();
     const assertRunning = async () => assert.equal(await resource.state(), "running");
-    await assertAnnounces("192.0.2.70", async () => await assertAnnounces("2001:db8::70", assertRunning));
-    assert.deepEqual(
-      agents.said.filter((line) => line.includes("Announcing")),
-      [`info Announcing ${address} again on ${DEVICE}: the link was lost meanwhile.`],
-    );
-    await assertRunning();
+    await resource.does("start");
+    // The kernel forgets this route with the address.
+    ip("-6", "route", "add", "2001:db8:1::/64", "dev", DEVICE, "src", "2001:db8::70");
+    for (let count = 0; count < 6; count += 1)
+      await assertAnnounces("192.0.2.70", async () => await assertAnnounces("2001:db8::70", assertRunning));
+    assert.match(ip("-6", "route", "show", "2001:db8:1::/64"), /src 2001:db8::70/);
+    ip("-6", "route", "del", "2001:db8:1::/64");
     await resource.does("stop");
+  });
+
+  test("a router stays one for its neighbours", async (t) => {
+    const forward = (value: number) => writeFileSync(`/proc/sys/net/ipv6/conf/${DEVICE}/forwarding`, `${value}`);
+    t.after(() => forward(0));
+    const resource = agents.resource("ip-address", { address: "2001:db8::71/64", device: DEVICE }, "router");
+    for (const value of [0, 1]) {
+      forward(value);
+      await assertAnnounces("2001:db8::71", () => resource.does("start"));
+      assert.equal(ip("-n", THERE, "neigh", "show", "2001:db8::71").includes("router"), value === 1);
+    }
+    await resource.does("stop");
+  });
+
+  for (const address of ["192.0.2.2/24", "2001:db8::2/64"]) {
+    test(`the neighbour that has ${address} too is reported, until it gives it up`, async (t) => {
+      const resource = agents.resource("ip-address", { address, device: DEVICE }, "twice");
+      const [, mac = "none"] = /link\/ether (\S+)/.exec(ip("-n", THERE, "link", "show", DEVICE)) ?? [];
+      const report = async () => (await resource.state()) + (agents.attributes.get("systole-report-twice") ?? "");
+      await resource.does("start");
+      await eventually(async () => (await report()).includes(mac), "the report names the neighbour");
+
+      ip("-n", THERE, "address", "del", address, "dev", DEVICE);
+      t.after(() =>
+        ip("-n", THERE, "address", "add", address, "dev", DEVICE, ...(address.includes(":") ? ["nodad"] : [])),
+      );
+      assert.equal(await report(), "running");
+      await resource.does("stop");
+    });
+  }
+
+  test("an interface is found by an alternative name, and with a label", async () => {
+    ip("link", "property", "add", "dev", DEVICE, "altname", "clients");
+    for (const device of ["clients", `${DEVICE}:1`]) {
+      ip("address", "add", "192.0.2.72/24", "dev", DEVICE, "label", `${DEVICE}:1`);
+      const resource = agents.resource("ip-address", { address: "192.0.2.72/24", device }, "named");
+      assert.equal(await resource.state(), "running");
+      await resource.does("stop");
+      assert.doesNotMatch(ip("address", "show", "dev", DEVICE), /192\.0\.2\.72/);
+    }
   });
 
   test("a missing interface makes a monitor report `stopped` and a start fail", async () => {

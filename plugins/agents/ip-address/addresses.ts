@@ -1,14 +1,13 @@
 // Parses the parameter `address` of a virtual IP: `192.0.2.10/24 2001:db8::10`.
 
-import { AgentError } from "systole/sdk";
+import { AgentError, type AssignedAddress, isInSubnet, type NetworkInterface } from "systole/sdk";
 
 export interface Address {
-  readonly local: string;
+  readonly address: string;
   readonly prefix: number;
-  readonly version: 4 | 6;
 }
 
-/** No leading zeros: `ip` reads 010 as octal, and would add a different address than the monitor checks. */
+/** No leading zeros: some programs read 010 as octal, and others as decimal. */
 const NUMBER = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])";
 const ONE = `(${NUMBER}(\\.${NUMBER}){3}|(?!\\S*::\\S*::)[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,7})(/[0-9]{1,3})?`;
 
@@ -21,29 +20,36 @@ export function readAddresses(written: string, prefix: number | undefined): read
     .trim()
     .split(/\s+/)
     .map((word) => {
-      const [local = "", own] = word.split("/");
-      const version = local.includes(":") ? 6 : 4;
-      const longest = version === 6 ? 128 : 32;
+      const [address = "", own] = word.split("/");
+      const longest = versionOf(address) === 6 ? 128 : 32;
       const length = own === undefined ? (prefix ?? longest) : Number(own);
       if (length < 1 || length > longest)
         throw new AgentError(
           "not-configured",
-          `${local} cannot have the prefix length ${length}: it is 1 to ${longest}.`,
+          `${address} cannot have the prefix length ${length}: it is 1 to ${longest}.`,
         );
-      return { local, prefix: length, version };
+      return { address, prefix: length };
     });
 }
 
-/** Canonical form for comparison: IPv6 in lower case, without leading zeros and without `::`. */
-export function canonicalAddress(address: string): string {
-  if (!address.includes(":")) return address;
-  const [head = "", tail] = address.toLowerCase().split("::");
-  const groups = (part: string | undefined): string[] => (part === undefined || part === "" ? [] : part.split(":"));
-  const missing = tail === undefined ? 0 : 8 - groups(head).length - groups(tail).length;
-  const all = [...groups(head), ...Array.from({ length: Math.max(0, missing) }, () => "0"), ...groups(tail)];
-  return all.map((group) => group.replace(/^0+(?=.)/, "")).join(":");
+export function versionOf(address: string): 4 | 6 {
+  return address.includes(":") ? 6 : 4;
 }
 
-export function ofVersion(addresses: readonly Address[], wanted: 4 | 6): readonly Address[] {
-  return addresses.filter(({ version }) => version === wanted);
+export function textsOf(addresses: readonly Address[]): string[] {
+  return addresses.map(({ address }) => address);
+}
+
+/** Ignores spelling and prefix length. */
+export function isSame(one: Pick<Address, "address">, { address }: Pick<Address, "address">): boolean {
+  return isInSubnet(one.address, { address });
+}
+
+export function find(found: NetworkInterface, address: Address): AssignedAddress | undefined {
+  return found.addresses.find((one) => isSame(one, address));
+}
+
+/** Those of the addresses that the interface has, in the kernel's spelling. */
+export function presentOf(found: NetworkInterface, addresses: readonly Address[]): readonly Address[] {
+  return addresses.flatMap((address) => find(found, address) ?? []);
 }

@@ -5,48 +5,42 @@
 // stopped. So an address counts as the node's own only if the cluster has a UDP socket on it. The node publishes such
 // an address in an attribute, because other nodes must not start it either.
 
-import { type Address, canonicalAddress } from "./addresses.ts";
-import { tryRun } from "./interface.ts";
+import { type Address, isSame, textsOf } from "./addresses.ts";
 import type { Configured } from "./manifest.ts";
 
-/**
- * The addresses known to be virtual IPs: added here, or checked already. Cached, because `ss` reads the open files of
- * all processes.
- */
-const floating = new Set<string>();
+/** The addresses known to be virtual IPs: added here, or checked already. */
+const floating: Address[] = [];
+
+const isFloating = (address: Address): boolean => floating.some((known) => isSame(known, address));
 
 export function noteFloating(addresses: readonly Address[]): void {
-  for (const { local } of addresses) floating.add(local);
+  floating.push(...addresses.filter((address) => !isFloating(address)));
 }
 
-/** The addresses that Systole or Corosync uses for cluster traffic. Empty if that cannot be determined. */
+/** The addresses that Systole or Corosync uses for cluster traffic. */
 export async function clusterLinksAmong(
-  { attributes, fs, resource, run }: Configured,
+  { attributes, network, resource }: Configured,
   present: readonly Address[],
 ): Promise<readonly Address[]> {
-  if (present.every(({ local }) => floating.has(local))) return [];
+  if (present.every(isFloating)) return [];
 
-  const [shown, stat] = await Promise.all([
-    tryRun(run, "ss", ["-Hlunp"]),
-    // The node's process reads the files, so `self` is the node.
-    fs.readText("/proc/self/stat").catch(() => undefined),
-  ]);
-  const owners = [`,pid=${stat?.split(" ")[0]},`, '("corosync",'];
-  const bound = ("stdout" in shown ? shown.stdout.split("\n") : [])
-    .filter((line) => owners.some((owner) => line.includes(owner)))
-    .map((line) => canonicalAddress(/\s\[?([0-9a-f.:]+)\]?(%\S+)?:\d+\s/.exec(line)?.[1] ?? ""));
-
-  const links = present.filter(({ local }) => bound.includes(canonicalAddress(local)));
+  const used = await network.usedByCluster(textsOf(present));
+  const links = present.filter(({ address }) => used.includes(address));
   noteFloating(present.filter((address) => !links.includes(address)));
 
-  const value = links.map(({ local }) => canonicalAddress(local)).join(" ");
-  // This must not fail a stop.
+  // A node below `FEATURES.networkCapability` compares texts, and spells IPv6 without `::`. This must not fail a stop.
+  const value = used.map(expanded).join(" ");
   if (value !== "") await attributes.set(`own-address-${resource}`, value).catch(() => undefined);
   return links;
 }
 
-export function linkWarning({ local }: Address, node: string): string {
-  return `${local} is the own address of node ${node}: the cluster communicates through it. It is neither removed nor moved. Set the parameter address to a free one.`;
+function expanded(address: string): string {
+  const groups = address.split(":").filter((group) => group !== "");
+  return address.replace("::", `:${"0:".repeat(8 - groups.length)}`).replace(/^:|:$/g, "");
+}
+
+export function linkWarning({ address }: Address, node: string): string {
+  return `${address} is the own address of node ${node}: the cluster communicates through it. It is neither removed nor moved. Set the parameter address to a free one.`;
 }
 
 /** Returns a warning if another node has found one of the addresses to be its own. */
@@ -57,7 +51,7 @@ export async function linkOfOtherNode(
   const others = (await cluster.nodes()).filter(({ name }) => name !== node);
   const warnings = others.map(async ({ name }) => {
     const own = (await attributes.get(`own-address-${resource}`, name).catch(() => undefined))?.split(" ");
-    const link = addresses.find(({ local }) => own?.includes(canonicalAddress(local)));
+    const link = addresses.find((one) => own?.some((address) => isSame(one, { address })));
     return link && linkWarning(link, name);
   });
   return (await Promise.all(warnings)).find((warning) => warning !== undefined);

@@ -1,8 +1,7 @@
 // The parameters and permissions of the agent, and its context.
 
-import { type Context, Duration, type Static, Type } from "systole/sdk";
+import { type Context, Duration, isAgentError, type Static, Type } from "systole/sdk";
 import { ADDRESSES_PATTERN } from "./addresses.ts";
-import { KERNEL_FILES } from "./fingerprint.ts";
 
 export const parameters = Type.Object({
   address: Type.String({
@@ -37,39 +36,14 @@ export const parameters = Type.Object({
       description: "After a stop, relay new TCP connections of an IPv4 address to its next node; needs nftables",
     }),
   ),
-  announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 0 }),
+  announceFor: Duration("The time over which the start spreads its first announcements", { defaultMs: 0 }),
 });
 
 export const permissions = {
-  run: [
-    "ip -j -br address show",
-    "ip -j -s -s address show dev *",
-    "ip address replace * dev * ...",
-    "ip address del * dev *",
-    "ip -4 route del local * dev *",
-    "ss -HKtn src *",
-    "ss -Htn src *",
-    "ss -HKtn src * dev *",
-    "ss -Htn src * dev *",
-    "ip -4 neighbour flush to * dev *",
-    "nft -f -",
-    "ip -4 route show dev *",
-    "ip -4 route replace ...",
-    "ip -6 route show dev *",
-    "ip -6 route replace ...",
-    "arping -U -c 1 -I * *",
-    "arping -D -c 1 -I * *",
-    "ip -br link show",
-    "ip -6 neighbour flush to * dev *",
-    "ip -6 neighbour replace * dev * use",
-    "ip -6 neighbour show to * dev *",
-    "sysctl -q -w net.ipv4.conf.*.promote_secondaries=1",
-    "sysctl -n net.ipv6.conf.*.accept_dad",
-    "sysctl -q -w net.ipv6.conf.*.ndisc_notify=1 net.ipv6.conf.*.accept_dad=0",
-    "sysctl -q -w net.ipv6.conf.*.accept_dad=*",
-    "ss -Hlunp",
-  ],
-  read: [...KERNEL_FILES, "/proc/self/stat", "/run/systemd/netif/links/*"],
+  // Any interface, because without `device` the agent has to find it.
+  network: ["read *", "address {address} on *", "probe {address} on *", "routes *"],
+  run: ["nft -f -"],
+  read: ["/run/systemd/netif/links/*"],
   attributes: ["own-address-{resource}"],
   cluster: true,
   schedule: true,
@@ -84,4 +58,10 @@ export type Ctx = Context<Parameters & { readonly device: string }, typeof permi
 
 export function onDevice(ctx: Configured, device: string): Ctx {
   return { ...ctx, params: { ...ctx.params, device } };
+}
+
+/** The message of an expected failure. Rethrows any other error. */
+export function reasonOf(error: unknown): string {
+  if (!isAgentError(error)) throw error;
+  return error.message;
 }

@@ -4,8 +4,7 @@
 // A copy of each SYN is sent to the address itself. It waits in the kernel's queue for the unresolved neighbour, which
 // the next holder's announcement releases. This node neither answers nor drops anything.
 
-import { type Present, startProblem } from "./interface.ts";
-import type { Ctx } from "./manifest.ts";
+import { type Ctx, reasonOf } from "./manifest.ts";
 
 /** By then, most neighbours have noticed that this node no longer answers ARP requests for the address. */
 const RELAY_SECONDS = 10;
@@ -42,13 +41,11 @@ function ruleset(local: string, device: string): string {
 }
 
 /** Takes effect when the address stops receiving. A failure is only logged: a failed stop fences the node. */
-export async function startRelay({ log, params, remainingMs, run }: Ctx, { local }: Present): Promise<void> {
+export async function startRelay({ log, params, remainingMs, run }: Ctx, local: string): Promise<void> {
   const timeoutMs = Math.ceil(Math.min(TIMEOUT_MS, remainingMs() / 10));
   try {
-    // The cache may still name the node that had the address before this one.
-    await run("ip", ["-4", "neighbour", "flush", "to", local, "dev", params.device], { timeoutMs });
     await run("nft", ["-f", "-"], { input: ruleset(local, params.device), timeoutMs });
   } catch (error) {
-    log.warn(`New connections to ${local} are not relayed, so clients wait longer: ${startProblem("nft", error)}`);
+    log.warn(`New connections to ${local} are not relayed, so clients wait longer: ${reasonOf(error)}`);
   }
 }

@@ -1,77 +1,71 @@
-// Finds the interface of addresses from the subnets of the node, for a resource without `device`.
+// Finds the interface of the addresses: the one in `device`, or else by the subnets of the node.
 
-import { AgentError, type Run, type State } from "systole/sdk";
-import { type Address, canonicalAddress } from "./addresses.ts";
-import { isSame, type Listed, listInterfaces } from "./interface.ts";
+import { AgentError, isInSubnet, type NetworkInterface } from "systole/sdk";
+import { type Address, presentOf, textsOf } from "./addresses.ts";
+import type { Configured } from "./manifest.ts";
 
 /** State key: the interface that was found last, and for which addresses. */
 const STATE_KEY = "device";
 
-function bitsOf(address: string): string {
-  const isVersion6 = address.includes(":");
-  const groups = isVersion6 ? canonicalAddress(address).split(":") : address.split(".");
-  const [radix, width] = isVersion6 ? [16, 16] : [10, 8];
-  return groups.map((group) => Number.parseInt(group, radix).toString(2).padStart(width, "0")).join("");
-}
-
 /** The interfaces with the narrowest subnet that contains the address. */
-function inSubnet(interfaces: readonly Listed[], { local }: Address): string[] {
-  const bits = bitsOf(local);
-  const matches = interfaces.flatMap(({ name, addresses }) =>
-    addresses.flatMap((other) => {
-      const otherBits = bitsOf(other.local);
-      const contains = otherBits.length === bits.length && bits.startsWith(otherBits.slice(0, other.prefix));
-      return contains ? { name, prefix: other.prefix } : [];
-    }),
-  );
-
-  const longest = Math.max(...matches.map(({ prefix }) => prefix));
-  return [...new Set(matches.flatMap(({ name, prefix }) => (prefix === longest ? name : [])))];
+function inSubnet(interfaces: readonly NetworkInterface[], { address }: Address): NetworkInterface[] {
+  const prefixOn = ({ addresses }: NetworkInterface): number =>
+    Math.max(-1, ...addresses.flatMap((subnet) => (isInSubnet(address, subnet) ? subnet.prefix : [])));
+  const longest = Math.max(0, ...interfaces.map(prefixOn));
+  return interfaces.filter((found) => prefixOn(found) === longest);
 }
 
 /** Ignores addresses that were added to `lo`: the backends of a load balancer have its address there. */
-function withoutLoopbackAliases({ name, addresses }: Listed): Listed {
-  return { name, addresses: name === "lo" ? addresses.filter(({ local }) => local.startsWith("127.")) : addresses };
+function withoutLoopbackAliases(found: NetworkInterface): NetworkInterface {
+  if (found.name !== "lo") return found;
+  return { ...found, addresses: found.addresses.filter(({ address }) => address.startsWith("127.")) };
 }
 
-/** The interfaces that have one of the addresses already, or else those whose subnets contain one. */
-export async function candidateDevices(run: Run, addresses: readonly Address[]): Promise<readonly string[]> {
-  const interfaces = (await listInterfaces(run)).map(withoutLoopbackAliases);
-  const holders = interfaces.filter((listed) =>
-    listed.addresses.some((present) => addresses.some((address) => isSame(present, address))),
-  );
-  if (holders.length > 0) return holders.map(({ name }) => name);
+async function named({ network }: Configured, device: string): Promise<NetworkInterface[]> {
+  // `eth0:1` is a label of eth0.
+  const found = await network.read(device.replace(/:.*/, ""));
+  return found === undefined ? [] : [found];
+}
 
-  return [...new Set(addresses.flatMap((address) => inSubnet(interfaces, address)))];
+/** Without `device`: the interfaces that have one of the addresses already, or else those whose subnets contain one. */
+export async function candidates(ctx: Configured, addresses: readonly Address[]): Promise<readonly NetworkInterface[]> {
+  if (ctx.params.device !== undefined) return await named(ctx, ctx.params.device);
+
+  const interfaces = (await ctx.network.find(textsOf(addresses))).map(withoutLoopbackAliases);
+  const holders = interfaces.filter((found) => presentOf(found, addresses).length > 0);
+  return holders.length > 0 ? holders : [...new Set(addresses.flatMap((address) => inSubnet(interfaces, address)))];
 }
 
 /**
- * Like `candidateDevices`, but falls back on the interface that was found last: a network manager may remove a subnet
- * while its link has no carrier.
+ * Like `candidates`, but falls back on the interface that was found last: a network manager may remove a subnet while
+ * its link has no carrier.
  */
-export async function rememberedDevices(
-  { run, state }: { readonly run: Run; readonly state: State },
+export async function interfacesOf(
+  ctx: Configured,
   addresses: readonly Address[],
-): Promise<readonly string[]> {
-  const [candidates, remembered = ""] = await Promise.all([candidateDevices(run, addresses), state.get(STATE_KEY)]);
-  const entryOf = (device: string): string => [device, ...addresses.map(({ local }) => local)].join(" ");
+): Promise<readonly NetworkInterface[]> {
+  const { params, state } = ctx;
+  if (params.device !== undefined) return await candidates(ctx, addresses);
 
-  const [found] = candidates;
-  if (found === undefined) return remembered.split(" ", 1).filter((device) => entryOf(device) === remembered);
+  const [all, remembered = ""] = await Promise.all([candidates(ctx, addresses), state.get(STATE_KEY)]);
+  const entryOf = (device: string): string => [device, ...textsOf(addresses)].join(" ");
+  const [[found], [last = ""]] = [all, remembered.split(" ")];
+  if (found === undefined) return entryOf(last) === remembered ? await named(ctx, last) : [];
 
-  if (candidates.length === 1 && entryOf(found) !== remembered) await state.set(STATE_KEY, entryOf(found));
-  return candidates;
+  if (all.length === 1 && entryOf(found.name) !== remembered) await state.set(STATE_KEY, entryOf(found.name));
+  return all;
 }
 
 /** The only candidate. Otherwise it throws with the code `arguments`, which concerns this node only. */
-export function onlyDevice(candidates: readonly string[], address: string): string {
-  const [device] = candidates;
-  if (device !== undefined && candidates.length === 1) return device;
+export function onlyInterface(all: readonly NetworkInterface[], { address, device }: Configured["params"]) {
+  const [found] = all;
+  if (found !== undefined && all.length === 1) return found;
+  if (device !== undefined) throw new AgentError("arguments", `There is no interface ${device} on this node.`);
 
   throw new AgentError(
     "arguments",
-    device === undefined
+    found === undefined
       ? `No interface of this node is in the subnet of ${address}. Correct the address, or set the parameter device.`
-      : `${candidates.join(" and ")} are in the subnet of ${address}. Set the parameter device to one of them.`,
+      : `${all.map(({ name }) => name).join(" and ")} are in the subnet of ${address}. Set the parameter device to one of them.`,
   );
 }

@@ -44,8 +44,10 @@ export const ORIGINALS: Readonly<Record<PluginKind, Readonly<Record<string, Orig
       ],
     },
     "ip-address": {
-      setup: ['parameters: { address: "192.0.2.10", prefix: 24, device: "eth0" }'],
-      unfaked: "ip and arping",
+      setup: [
+        'parameters: { address: "192.0.2.10", prefix: 24, device: "eth0" }',
+        'world: () => createFakeWorld({ interfaces: { eth0: { addresses: ["192.0.2.1/24"] } } })',
+      ],
     },
     mariadb: { unfaked: "mariadbd and its tools" },
     nginx: { setup: [commandWorld("nginx")] },

@@ -9,6 +9,7 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   limits: "set or raise this resource limit of a service",
   net: "connect over the network to",
   listen: "accept network connections at",
+  network: "read or change this node's interfaces, addresses and routes",
   unix: "connect to this Unix socket",
   read: "read files",
   write: "write and remove files",

@@ -69,6 +69,15 @@ export function rightfulHolder(resource: string, node: NodeName, cib: Element): 
     .find(({ id }) => isHealthyOn(cib, id, resource));
 }
 
+/** Whether the resource is unmanaged, or in maintenance on one of these nodes. */
+export function isUnmanagedOn(id: string, nodes: readonly NodeName[], cib: Element, configuration: Configuration) {
+  return (
+    propertiesIn(configuration).maintenance ||
+    unmanagedPrimitives(configuration).has(id) ||
+    nodes.some((node) => isInMaintenance(cib, configuration, node.id))
+  );
+}
+
 /** Why the cluster must not touch the resource on these nodes, as a clause. */
 export function obstacleTo(
   { id, config, meta }: ConfiguredResource,
@@ -76,11 +85,7 @@ export function obstacleTo(
   cib: Element,
   configuration: Configuration,
 ): string | undefined {
-  const isUnmanaged =
-    propertiesIn(configuration).maintenance ||
-    unmanagedPrimitives(configuration).has(id) ||
-    nodes.some((node) => isInMaintenance(cib, configuration, node.id));
-  if (isUnmanaged) return `${id} is unmanaged or in maintenance`;
+  if (isUnmanagedOn(id, nodes, cib, configuration)) return `${id} is unmanaged or in maintenance`;
   if (sameText(meta.get("multiple-active"), "block")) return `${id} has multiple-active=block`;
   return isVirtualIpPlugin(config, configuration) ? undefined : `the agent of ${id} is a script`;
 }

@@ -120,10 +120,10 @@ export async function findListeners(addresses: readonly ListenAddress[]): Promis
   return found;
 }
 
-/** The TCP ports that accept connections to an IP address. */
-export async function portsAt(address: string) {
-  const row = new RegExp(`^ *\\d+: (\\w+):(\\w+) \\S+ ${STATES.tcp}(?: +\\S+){5} +(\\d+)`, "gm");
-  const rows = [...(await readTables("tcp")).matchAll(row)];
+/** The ports that accept connections or datagrams to an IP address. */
+export async function portsAt(address: string, protocol: keyof typeof STATES = "tcp") {
+  const row = new RegExp(`^ *\\d+: (\\w+):(\\w+) \\S+ ${STATES[protocol]}(?: +\\S+){5} +(\\d+)`, "gm");
+  const rows = [...(await readTables(protocol)).matchAll(row)];
   const wanted = canonical(address);
 
   return rows.flatMap(([, host = "", port = "", inode]) => {

@@ -17,6 +17,17 @@ const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const NETLINK_ROUTE = 0;
 
+type InThread<Arguments extends unknown[]> = (
+  ...args: [...Arguments, done: (error: unknown, result: number) => void]
+) => void;
+type Transfer = [socket: number, bytes: Uint8Array, length: number, flags: number];
+
+/** A classic BPF program, and the number of its steps. */
+export interface Filter {
+  readonly count: number;
+  readonly program: Uint8Array;
+}
+
 interface Calls {
   readonly pidDescriptor: (number: number, pid: number, flags: number) => number;
   readonly open: (path: string, flags: number) => number;
@@ -26,8 +37,15 @@ interface Calls {
   readonly epollWait: (epoll: number, events: Uint32Array, most: number, timeoutMs: number) => number;
   readonly socket: (family: number, type: number, protocol: number) => number;
   readonly bind: (socket: number, address: Uint8Array, length: number) => number;
-  readonly send: (socket: number, bytes: Uint8Array, length: number, flags: number) => number;
-  readonly receive: (socket: number, bytes: Uint8Array, length: number, flags: number) => number;
+  readonly send: (...args: Transfer) => number;
+  readonly sendTo: (...args: [...Transfer, address: Uint8Array, addressLength: number]) => number;
+  readonly receive: (...args: Transfer) => number;
+  readonly sendInThread: InThread<Transfer>;
+  readonly receiveInThread: InThread<Transfer>;
+  readonly closeInThread: InThread<[descriptor: number]>;
+  readonly setOption: (socket: number, level: number, name: number, value: Uint8Array, length: number) => number;
+  /** Sets an option whose value is a struct sock_fprog. */
+  readonly setFilter: (socket: number, level: number, name: number, filter: Filter) => number;
   readonly errno: () => number;
   /** The descriptor must stay open until it is cancelled. */
   readonly poll: (descriptor: number, onReadable: () => void) => Cancel;
@@ -35,17 +53,30 @@ interface Calls {
 
 export const systemCalls = nativeCalls((koffi): Calls => {
   const c = koffi.load(null);
+  const close = c.func("int close(int descriptor)");
+  const send = c.func("long send(int socket, const uint8_t *bytes, size_t length, int flags)");
+  const receive = c.func("long recv(int socket, uint8_t *bytes, size_t length, int flags)");
+  const filter = koffi.struct({ count: "unsigned short", program: "const uint8_t *" });
+  const setFilter = c.func("setsockopt", "int", ["int", "int", "int", koffi.pointer(filter), "unsigned int"]);
   return {
     pidDescriptor: c.func("long syscall(long number, long pid, long flags)"),
     open: c.func("int open(const char *path, int flags)"),
-    close: c.func("int close(int descriptor)"),
+    close,
     epollCreate: c.func("int epoll_create1(int flags)"),
     epollControl: c.func("int epoll_ctl(int epoll, int operation, int descriptor, uint32_t *event)"),
     epollWait: c.func("int epoll_wait(int epoll, uint32_t *events, int most, int timeoutMs)"),
     socket: c.func("int socket(int family, int type, int protocol)"),
     bind: c.func("int bind(int socket, const uint8_t *address, unsigned int length)"),
-    send: c.func("long send(int socket, const uint8_t *bytes, size_t length, int flags)"),
-    receive: c.func("long recv(int socket, uint8_t *bytes, size_t length, int flags)"),
+    send,
+    sendTo: c.func(
+      "long sendto(int socket, const uint8_t *bytes, size_t length, int flags, const uint8_t *address, unsigned int addressLength)",
+    ),
+    receive,
+    sendInThread: send.async,
+    receiveInThread: receive.async,
+    closeInThread: close.async,
+    setOption: c.func("int setsockopt(int socket, int level, int name, const uint8_t *value, unsigned int length)"),
+    setFilter: (socket, level, name, value) => setFilter(socket, level, name, value, koffi.sizeof(filter)),
     errno: () => koffi.errno(),
     poll(descriptor, onReadable) {
       const handle = koffi.node.poll(descriptor, { readable: true }, onReadable);

@@ -3,22 +3,17 @@
 //
 // Source: rtnetlink(7).
 
-import { BlockList, isIP } from "node:net";
-import { constants, type NetworkInterfaceInfo, networkInterfaces } from "node:os";
+import { isIP } from "node:net";
+import { constants } from "node:os";
+import { isInSubnet } from "../../../sdk/network.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import { type KernelAddress, readAddresses } from "../network/addresses.ts";
+import { shortest } from "../network/ip.ts";
+import { allLinks, hasCarrier, type Link, type Topology } from "../network/links.ts";
 import { openRouteSocket, systemCalls, watchEdges } from "./descriptors.ts";
 import { type Cancel, source } from "./source.ts";
 
 const RTMGRP_LINK_AND_ADDRESSES = 0x1 | 0x10 | 0x100;
-const RTM_NEWLINK = 16;
-const RTM_GETLINK = 18;
-const NLM_F_REQUEST = 1;
-const IFLA_IFNAME = 3;
-const IFF_RUNNING = 0x40;
-/** struct nlmsghdr and struct ifinfomsg. */
-const HEADER_BYTES = 32;
-const FLAGS_OFFSET = 24;
-/** IFNAMSIZ. */
-const NAME_BYTES = 16;
 /** More than a socket's buffer holds. */
 const MAX_DRAINED = 4_096;
 
@@ -38,67 +33,27 @@ export interface Network {
   reaches(address: string): boolean;
 }
 
-/**
- * Asks the kernel, because Node.js omits an interface without an address, and /sys may belong to another network
- * namespace.
- */
-function hasCarrier(device: string): boolean {
-  const name = Buffer.from(device);
-  if (name.length >= NAME_BYTES) return false;
+export function networkOf(links: readonly Link[], assigned: readonly KernelAddress[]): Network {
+  const byIndex = new Map(links.map((link) => [link.index, link]));
+  const byMaster = groupBy(links, ({ master }) => master);
+  const topology: Topology = { linkAt: (index) => byIndex.get(index), portsOf: (index) => byMaster.get(index) ?? [] };
+  const connected = new Map([...byIndex].filter(([, link]) => hasCarrier(link, topology)));
+  const names = new Set([...connected.values()].flatMap(({ name, alternativeNames }) => [name, ...alternativeNames]));
 
-  const calls = systemCalls();
-  const socket = openRouteSocket(0);
-  // If the kernel cannot be asked, assume a carrier: an unknown state is no reason to move a resource.
-  if (socket < 0) return true;
+  const entries = assigned.flatMap(({ address, prefix, index }) => {
+    const device = connected.get(index)?.name;
+    return device === undefined ? [] : { device, address, prefix };
+  });
+  const addresses = new Set(entries.map(({ address }) => address));
+  // The backends of a load balancer have its address on their loopback interface.
+  const subnets = entries.filter(({ device, address }) => device !== "lo" || address.startsWith("127."));
+  const isValid = (address: string): boolean => isIP(address) !== 0 && !address.includes("%");
 
-  const message = new Uint8Array(HEADER_BYTES + 4 + NAME_BYTES);
-  const halves = new Uint16Array(message.buffer);
-  const words = new Uint32Array(message.buffer);
-  // The request: a header with length, type and flags, an empty ifinfomsg, and one attribute with the name.
-  words[0] = message.length;
-  halves.set([RTM_GETLINK, NLM_F_REQUEST], 2);
-  halves.set([4 + NAME_BYTES, IFLA_IFNAME], HEADER_BYTES / 2);
-  message.set(name, HEADER_BYTES + 4);
-
-  // The answer is queued during the send. Only its header is read.
-  const isAnswered =
-    calls.send(socket, message, message.length, 0) > 0 && calls.receive(socket, message, message.length, 0) > 0;
-  calls.close(socket);
-  return !isAnswered || (halves[2] === RTM_NEWLINK && ((words[FLAGS_OFFSET / 4] ?? 0) & IFF_RUNNING) !== 0);
-}
-
-function familyOf(address: string): "ipv4" | "ipv6" {
-  return address.includes(":") ? "ipv6" : "ipv4";
-}
-
-function contains(list: BlockList, address: string): boolean {
-  return isIP(address) !== 0 && list.check(address, familyOf(address));
-}
-
-/** `interfaces`: those that have a carrier. */
-export function networkOf(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): Network {
-  const addresses = new BlockList();
-  const subnets = new BlockList();
-  for (const { address, cidr, internal } of Object.values(interfaces).flatMap((entries) => entries ?? [])) {
-    addresses.addAddress(address, familyOf(address));
-    // The backends of a load balancer have its address on their loopback interface.
-    if (cidr === null || (internal && !address.startsWith("127."))) continue;
-    subnets.addSubnet(address, Number(cidr.split("/")[1]), familyOf(address));
-  }
-
-  const carriers = new Map<string, boolean>();
   return {
-    // An address with a label is listed under that, as in eth0:1.
-    addresses: Object.entries(interfaces).flatMap(([label, entries = []]) =>
-      entries.map(({ address }) => ({ device: label.replace(/:.*/, ""), address })),
-    ),
-    hasCarrier(device) {
-      const answer = carriers.get(device) ?? (Object.hasOwn(interfaces, device) || hasCarrier(device));
-      carriers.set(device, answer);
-      return answer;
-    },
-    hasAddress: (address) => contains(addresses, address),
-    reaches: (address) => contains(subnets, address),
+    addresses: entries.map(({ device, address }) => ({ device, address })),
+    hasCarrier: (device) => names.has(device),
+    hasAddress: (address) => isValid(address) && addresses.has(shortest(address)),
+    reaches: (address) => isValid(address) && subnets.some((subnet) => isInSubnet(address, subnet)),
   };
 }
 
@@ -118,4 +73,4 @@ function open(wake: () => void): Cancel | undefined {
   });
 }
 
-export const watchNetwork = source({ open, read: () => networkOf(networkInterfaces()), delayMs: 10 });
+export const watchNetwork = source({ open, read: () => networkOf(allLinks(), readAddresses()), delayMs: 10 });

@@ -172,7 +172,8 @@ export function bindInstance(
   const { onUse: audit } = deps;
   let sideEffects = 0;
   const onUse = (request: GrantRequest, allowed: boolean): void => {
-    if (allowed && SIDE_EFFECTS.has(request.kind)) sideEffects += 1;
+    const changesNetwork = request.kind === "network" && (request.use === "address" || request.use === "routes");
+    if (allowed && (SIDE_EFFECTS.has(request.kind) || changesNetwork)) sideEffects += 1;
     if (audit === undefined) return;
     const line = exactLine(request).slice(0, MAX_AUDIT_LENGTH);
     audit({

@@ -21,6 +21,7 @@ import type {
   DaemonStop,
   Fetch,
   Log,
+  Network,
   Permissions,
   Processes,
   ProcessIdentity,
@@ -50,6 +51,7 @@ import type { InstanceLimits } from "./limits.ts";
 import { withResolvedNames } from "./network/address-cache.ts";
 import { hostCrypto } from "./network/ciphers.ts";
 import { fetchBuffered } from "./network/fetch.ts";
+import { grantedNetwork } from "./network/interfaces.ts";
 import { grantedUdp } from "./network/udp.ts";
 import { checkProgramOptions } from "./programs.ts";
 import { grantedRecord } from "./record.ts";
@@ -72,6 +74,7 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
   readonly daemon?: GrantedDaemon;
   readonly fetch?: Fetch;
   readonly udp?: Required<Udp>;
+  readonly network?: Network;
   readonly attributes?: Attributes;
   /** Files and streams, created on first use. They always exist, and deny what is not granted. */
   readonly io: () => HostIo;
@@ -172,6 +175,8 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     context.fetch = guard(grantedFetch(parts, signal));
     context.udp = grantedUdp(grants, signal, parts.log.warn);
   }
+  if (permissions.network !== undefined)
+    context.network = grantedNetwork({ grants, limits, signal, remainingMs: context.remainingMs }, guard);
   if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard, found);
   if (permissions.attributes !== undefined)
     context.attributes = grantedAttributes({ node, view, grants, limits, setAttribute: parts.onAttribute }, guard);

@@ -12,6 +12,7 @@ const RATE_LIMITS = {
   record: { most: 50, what: "changes of ctx.record" },
   // Enough for a monitor that runs ten times a second and reads a few attributes of each node.
   cluster: { most: 5_000, what: "cluster queries" },
+  network: { most: 2_000, what: "calls of ctx.network" },
 } as const;
 const WINDOW_MS = 10_000;
 
@@ -23,6 +24,7 @@ const CONCURRENCY_LIMITS = {
   accepted: { most: 128, what: "incoming connections" },
   listeners: { most: 8, what: "listeners" },
   queries: { most: 64, what: "DNS queries" },
+  network: { most: 4, what: "probes and searches through the routes" },
   processes: { most: 4, what: "searches through all processes" },
 } as const;
 

@@ -12,7 +12,7 @@ function refused(capability: string): () => Promise<never> {
 }
 
 export function readOnlyContext(context: HostContext): HostContext {
-  const { state, daemon, attributes, record, processes, schedule, promotionScore } = context;
+  const { state, daemon, attributes, network, record, processes, schedule, promotionScore } = context;
   const write = refused("ctx.fs to write");
   const writers: FileWriter = {
     writeText: write,
@@ -41,6 +41,7 @@ export function readOnlyContext(context: HostContext): HostContext {
   };
   const control = refused("ctx.daemon to start, signal or stop");
   const kill = refused("ctx.processes to signal or kill");
+  const change = refused("ctx.network to change or announce");
   const set = refused("ctx.attributes to write");
 
   return {
@@ -51,6 +52,7 @@ export function readOnlyContext(context: HostContext): HostContext {
       daemon: { ...daemon, start: control, signal: control, stop: control, stopCopy: control, adoptCopy: control },
     }),
     ...(attributes && { attributes: { ...attributes, set, remove: set } }),
+    ...(network && { network: { ...network, add: change, remove: change, announce: change, replaceRoutes: change } }),
     ...(record && { record: { ...record, replace: refused("ctx.record.replace") } }),
     ...(processes && { processes: { ...processes, kill, signal: kill } }),
     ...(schedule && { schedule: { ...schedule, recheck: refused("ctx.schedule.recheck") } }),

@@ -15,6 +15,7 @@ const PERMISSION_OF = {
   daemon: "daemon",
   fetch: "net",
   udp: "net",
+  network: "network",
   attributes: "attributes",
   processes: "processes",
   cluster: "cluster",
@@ -119,8 +120,63 @@ const bindAddress = closed({
   hops: Optional(Integer({ minimum: 0, maximum: 255 })),
 });
 
+const device = Text({ maxLength: 256 });
+const ipAddress = Text({ maxLength: 64 });
+/** Bounds the work of one call on the node's main thread. */
+const MAX_ADDRESSES = 1_024;
+const ipAddresses = List(ipAddress, { maxItems: MAX_ADDRESSES });
+const byte = Integer({ minimum: 0, maximum: 255 });
+const newAddress = closed({ address: ipAddress, prefix: byte, isDeprecated: Optional(Flag()) });
+const route = closed({
+  destination: Text({ pattern: "^[^/]{1,64}/[0-9]{1,3}$" }),
+  metric: Integer({ minimum: 0, maximum: 0xffff_ffff }),
+  typeOfService: Optional(byte),
+  gateway: Optional(ipAddress),
+  source: Optional(ipAddress),
+  protocol: Optional(byte),
+  scope: Optional(byte),
+  isOnLink: Optional(Flag()),
+  settings: Optional(Text({ pattern: "^[0-9a-f]*$", maxLength: 1_024 })),
+});
+const networkOf = (context: HostContext) => granted(context, "network", "read *");
+
+const NETWORK_METHODS: readonly HostMethod[] = [
+  method("network.read", Form({ device }), (context, args) => networkOf(context).read(args.device)),
+  method("network.find", Form({ addresses: ipAddresses }), (context, args) => networkOf(context).find(args.addresses)),
+  method("network.usedByCluster", Form({ addresses: ipAddresses }), (context, args) =>
+    networkOf(context).usedByCluster(args.addresses),
+  ),
+  method(
+    "network.add",
+    Form({
+      device,
+      addresses: List(newAddress, { maxItems: MAX_ADDRESSES }),
+      options: Optional(closed({ announce: Optional(Flag()) })),
+    }),
+    (context, args) => networkOf(context).add(args.device, args.addresses, args.options),
+  ),
+  method(
+    "network.remove",
+    Form({ device, addresses: ipAddresses, options: Optional(closed({ resetConnections: Optional(Flag()) })) }),
+    (context, args) => networkOf(context).remove(args.device, args.addresses, args.options),
+  ),
+  method("network.announce", Form({ device, addresses: ipAddresses }), (context, args) =>
+    networkOf(context).announce(args.device, args.addresses),
+  ),
+  method("network.probe", Form({ device, addresses: ipAddresses }), (context, args) =>
+    networkOf(context).probe(args.device, args.addresses),
+  ),
+  method("network.routes", Form({ device, version: Type.Enum([4, 6]) }), (context, args) =>
+    networkOf(context).routes(args.device, args.version),
+  ),
+  method("network.replaceRoutes", Form({ device, routes: List(route, { maxItems: 20_000 }) }), (context, args) =>
+    networkOf(context).replaceRoutes(args.device, args.routes),
+  ),
+];
+
 const METHODS: readonly HostMethod[] = [
   ...IO_METHODS,
+  ...NETWORK_METHODS,
   method("state.get", Form({ key: Text() }), ({ state }, { key }) => state.get(key)),
   method(
     "state.set",

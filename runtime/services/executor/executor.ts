@@ -419,7 +419,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       // A read-back sees the cluster's own work.
       const isReadBack = next.verb === "monitor" && operation.action !== "monitor";
       const wasUnmanaged = state.wasUnmanaged && !isReadBack;
-      const call = withPlacement(agentCall(id, marked, next.verb, next.timeoutMs), placement, wasUnmanaged);
+      const lacksQuorum = next.verb === "monitor" && this.#allowed !== true;
+      const current = placement && { ...placement, ...(lacksQuorum && { lacksQuorum }) };
+      const call = withPlacement(agentCall(id, marked, next.verb, next.timeoutMs), current, wasUnmanaged);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }

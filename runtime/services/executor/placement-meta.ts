@@ -11,6 +11,7 @@ export const PLACEMENT_PREFIX = "systole_placement_";
 const EXCLUDED = `${PLACEMENT_PREFIX}excluded`;
 const UNMANAGED = `${PLACEMENT_PREFIX}unmanaged`;
 const WAS_UNMANAGED = `${PLACEMENT_PREFIX}was_unmanaged`;
+const LACKS_QUORUM = `${PLACEMENT_PREFIX}lacks_quorum`;
 const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
 const RESTART_TIMEOUT = `${PLACEMENT_PREFIX}restart_timeout`;
 const NEVER_PROMOTED = `${PLACEMENT_PREFIX}never_promoted`;
@@ -20,6 +21,7 @@ export function placementMeta(placement: Placement): Record<string, string> {
   const meta: Record<string, string> = { [EXCLUDED]: `${isExcluded}` };
   if (isUnmanaged) meta[UNMANAGED] = "true";
   if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
+  if (placement.lacksQuorum) meta[LACKS_QUORUM] = "true";
   if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
   if (restartTimeoutMs !== undefined) meta[RESTART_TIMEOUT] = `${restartTimeoutMs}`;
   if (isNeverPromoted) meta[NEVER_PROMOTED] = "true";
@@ -41,6 +43,7 @@ export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
     isExcluded: meta[EXCLUDED] === "true",
     isUnmanaged: UNMANAGED in meta,
     ...(WAS_UNMANAGED in meta && { wasUnmanaged: true }),
+    ...(LACKS_QUORUM in meta && { lacksQuorum: true }),
     virtualIps: meta[VIRTUAL_IPS]?.split(" ") ?? [],
     ...(RESTART_TIMEOUT in meta && { restartTimeoutMs: Number(meta[RESTART_TIMEOUT]) }),
     ...(NEVER_PROMOTED in meta && { isNeverPromoted: true }),

@@ -13,8 +13,10 @@ import {
   hasTwoPaths,
   httpRequests,
   isFreeDirectory,
+  isNetworkCall,
   isSystemCall,
   listenerRequest,
+  networkRequests,
   pidRequest,
   pipelineRequests,
   programRequests,
@@ -123,6 +125,8 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
   const isReadable = (path: string): boolean => findGrant(permissions, { kind: "read", path }, values) !== undefined;
 
   if (name.startsWith("fs.")) return fileRequests(name.slice("fs.".length), args, isReadable);
+  const [capability, method = ""] = name.split(".");
+  if (capability === "network" && isNetworkCall(method)) return networkRequests(method, args);
   if (name.startsWith("attributes.")) return [{ kind: "attributes", name: String(first) }];
   switch (name) {
     case "run":

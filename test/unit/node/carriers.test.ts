@@ -32,8 +32,9 @@ function start({ meta = FOLLOWS } = {}) {
     return () => void timers.delete(timer);
   };
   const notify = () => {
-    const interfaces = hasCarrier ? { eth0: [{ address: "192.0.2.1", cidr: "192.0.2.1/24", internal: false }] } : {};
-    for (const listener of [...listeners]) listener(networkOf(interfaces));
+    const link = { index: 2, name: "eth0", alternativeNames: [], isRunning: hasCarrier };
+    for (const listener of [...listeners])
+      listener(networkOf([link], [{ index: 2, address: "192.0.2.1", prefix: 24 }]));
   };
   const commit = (nextMeta, value) => {
     meta = nextMeta;

@@ -112,3 +112,27 @@ test("a proxy and its target each need their own grant", () => {
     assert.equal(through("https://h/", other), 'net: ["proxy http://p:3128"]');
   assert.equal(missing({ net: ["proxy http://p:3128"] }, "fetch", "http://p:3128/"), 'net: ["http://p:3128/"]');
 });
+
+test("a pattern of network grants one use, of its addresses on its interfaces", () => {
+  const network = ["read eth*", "address {address} on {device}", "probe 192.0.2.* on {unset}"];
+  const values = { address: "192.0.2.10/24 2001:DB8:0::10/64", device: "eth0" };
+  const isGranted = ([name, ...args]: unknown[]) =>
+    missingPermission({ name: `network.${name}`, args, trace: new Error() }, { network }, values) === undefined;
+
+  const granted = [
+    ["read", "eth1"],
+    ["routes", "eth1", 4],
+    ["add", "eth0", [{ address: "192.0.2.10", prefix: 24 }]],
+    ["remove", "eth0", ["2001:db8::10", "192.0.2.10"]],
+  ];
+  const denied = [
+    ["read", "lo"],
+    ["find", ["192.0.2.10"]],
+    ["add", "eth1", [{ address: "192.0.2.10", prefix: 24 }]],
+    ["remove", "eth0", ["192.0.2.10", "192.0.2.1"]],
+    ["announce", "eth0", ["2001:db8::1"]],
+    ["probe", "eth0", ["192.0.2.10"]],
+    ["replaceRoutes", "eth0", []],
+  ];
+  assert.deepEqual([...granted, ...denied].filter(isGranted), granted);
+});

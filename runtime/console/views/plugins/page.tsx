@@ -23,6 +23,7 @@ const PERMISSIONS: ReadonlyMap<string, string> = new Map([
   ["net", "Connects to"],
   ["legacyTls", "Uses obsolete TLS for old devices"],
   ["listen", "Listens on"],
+  ["network", "Reads or changes interfaces, addresses and routes"],
   ["unix", "Connects to Unix sockets"],
   ["read", "Reads files"],
   ["write", "Changes files"],

@@ -127,6 +127,17 @@ export function guestContext(
     dns: { lookup: callHost("dns.lookup"), resolve: callHost("dns.resolve") },
     http: httpOf(callHost),
     fs: filesOf(callHost),
+    network: {
+      read: callHost("network.read"),
+      find: callHost("network.find"),
+      usedByCluster: callHost("network.usedByCluster"),
+      add: callHost("network.add"),
+      remove: callHost("network.remove"),
+      announce: callHost("network.announce"),
+      probe: callHost("network.probe"),
+      routes: callHost("network.routes"),
+      replaceRoutes: callHost("network.replaceRoutes"),
+    },
     cluster: { nodes: callHost("cluster.nodes"), instances: callHost("cluster.instances") },
     attributes: {
       get: callHost("attributes.get"),

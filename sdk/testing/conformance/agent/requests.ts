@@ -15,7 +15,7 @@ type Invocation = (ctx: KitContext) => unknown;
 
 /** The capabilities that a node refuses in a preflight. */
 const CHANGES =
-  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown|flush|probeWrites|create|overwrite|changeMode|unlink|move|hardLink|symbolicLink|copy)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.(kill|signal)|schedule\.recheck|promotionScore)/;
+  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown|flush|probeWrites|create|overwrite|changeMode|unlink|move|hardLink|symbolicLink|copy)|daemon\.(start|signal|stop)|attributes\.(set|remove)|network\.(add|remove|announce|replaceRoutes)|record\.replace|processes\.(kill|signal)|schedule\.recheck|promotionScore)/;
 
 /** The state that a veto, a watch or a preflight must not change, keyed by its name in a finding. */
 function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createFakeWorld } from "systole/sdk/testing";
 import { readAddresses } from "../../../../plugins/agents/ip-address/addresses.ts";
-import { onlyDevice, rememberedDevices } from "../../../../plugins/agents/ip-address/subnet.ts";
+import { interfacesOf, onlyInterface } from "../../../../plugins/agents/ip-address/subnet.ts";
 
 const INTERFACES = {
   lo: ["127.0.0.1/8", "192.0.2.80/32"],
@@ -14,17 +15,10 @@ const INTERFACES = {
   three: ["198.51.100.2/24"],
 };
 
-function listing(interfaces) {
-  const listed = Object.entries(interfaces).map(([ifname, addresses]) => ({
-    ifname,
-    addr_info: addresses.map((address) => ({ local: address.split("/")[0], prefixlen: Number(address.split("/")[1]) })),
-  }));
-  return { code: 0, stdout: JSON.stringify(listed), stderr: "" };
-}
-
 async function deviceOf(address: string, interfaces = INTERFACES, state = new Map()): Promise<string> {
-  const run = async () => listing(interfaces);
-  return onlyDevice(await rememberedDevices({ run, state }, readAddresses(address, undefined)), address);
+  const fakes = Object.entries(interfaces).map(([name, addresses]) => [name, { addresses }]);
+  const ctx = { ...createFakeWorld({ interfaces: Object.fromEntries(fakes) }).context({ address }), state };
+  return onlyInterface(await interfacesOf(ctx, readAddresses(address, undefined)), ctx.params).name;
 }
 
 test("the narrowest subnet decides, unless an interface has the address already", async () => {

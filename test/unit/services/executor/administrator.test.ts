@@ -63,3 +63,18 @@ test("a stop after which the service stays failed is repeated once, and one afte
     assert.deepEqual([harness.verbs.filter((verb) => verb === "stop").length, harness.last.status], [stops, "timeout"]);
   }
 });
+
+test("a monitor is told while the node may not start resources", () => {
+  const harness = new Harness();
+  harness.placement = MANAGED;
+  harness.run(operation("monitor", { intervalMs: 10_000 }));
+  for (const allowed of [false, undefined, true]) {
+    harness.state("running");
+    harness.give({ type: "activation", allowed });
+    harness.tickTo(harness.nowMs + 10_000);
+  }
+  assert.deepEqual(
+    harness.calls.map((call) => placementOf(call).lacksQuorum),
+    [undefined, true, true, undefined],
+  );
+});
