@@ -7,7 +7,7 @@ const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
  * Programs that the bundled agents run, beyond Debian's essential packages. A failover must not find one of them
  * missing.
  */
-const AGENT_TOOLS = ["iproute2", "iputils-arping", "iputils-ping", "mount", "procps"];
+const AGENT_TOOLS = ["iproute2", "iputils-ping", "mount", "procps"];
 
 export const DEPENDS: readonly string[] = [...RUNTIME, ...AGENT_TOOLS];
 

@@ -68,6 +68,7 @@ const PERMISSIONS: Readonly<Record<string, string>> = {
   group: "start daemons with the group",
   limits: "set resource limits",
   net: "connect to",
+  network: "use the network interfaces",
   unix: "connect to the Unix sockets",
   read: "read files",
   write: "write files",

@@ -277,7 +277,7 @@ test("the package depends on what the bundled plugins run", { skip: requires({ d
   // A program that is a parameter is the service itself.
   // rpm is asked only while it is running.
   const fixed = [...programs].filter((program) => !program.includes("{") && program !== "rpm");
-  assert.ok(fixed.includes("arping"));
+  assert.ok(fixed.includes("ping"));
   const isEssential = (name: string) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
   const postgresqlPrograms = "postgres psql pg_basebackup pg_controldata pg_ctl pg_isready pg_rewind pg_waldump".split(

@@ -2,12 +2,13 @@
 // replica can get the last writes. Recording a clean stop (`closeRecord`) would leave this node as the only candidate,
 // so the rules for a crash apply instead.
 
-import type { Notification, Run } from "systole/sdk";
+import type { Network, Notification, Run } from "systole/sdk";
 import { addressOf } from "./parameters.ts";
 import { type Instance, readPeers } from "./peers.ts";
 import { updateRecord } from "./record.ts";
 
 export const ROUTE_COMMANDS = ["getent ahosts *", "ip route get fibmatch * ..."] as const;
+export const LINK_READS = ["read *"] as const;
 
 /** State key: no replica can be reached during the announced demotion. */
 const CUT_OFF = "cut-off";
@@ -15,13 +16,17 @@ const LITERAL_ADDRESS = /^[\d.]+$|:/;
 /** The exit code of `ip` if the kernel has no route. */
 const NO_ROUTE = 2;
 
-type Primary = Instance & { readonly run: Run; readonly params: { readonly addresses: readonly string[] } };
+type Primary = Instance & {
+  readonly run: Run;
+  readonly network: Network;
+  readonly params: { readonly addresses: readonly string[] };
+};
 
 /**
  * Whether this node's route to the peer is down. Silence would not show that: a stalled replica is silent too, and can
  * still get all writes.
  */
-async function isRouteDown({ node, params, run }: Primary, peer: string): Promise<boolean> {
+async function isRouteDown({ network, node, params, run }: Primary, peer: string): Promise<boolean> {
   const own = addressOf(params.addresses, node);
   const name = addressOf(params.addresses, peer);
   const resolved = LITERAL_ADDRESS.test(name) ? name : (await run("getent", ["ahosts", name])).stdout;
@@ -30,7 +35,11 @@ async function isRouteDown({ node, params, run }: Primary, peer: string): Promis
 
   const args = ["route", "get", "fibmatch", resolved.split(" ")[0] ?? "", ...source];
   const { code, stdout } = await run("ip", args, { allowFailure: true });
-  return code === NO_ROUTE || /\blinkdown\b/.test(stdout);
+  if (code === NO_ROUTE || /\blinkdown\b/.test(stdout)) return true;
+
+  // The kernel does not mark the routes of a bridge that has lost only its uplinks.
+  const [device, other] = stdout.match(/(?<=\bdev )\S+/g) ?? [];
+  return device !== undefined && other === undefined && (await network.read(device))?.hasCarrier === false;
 }
 
 /**
