@@ -23,7 +23,6 @@ const skip = requires("namespaces", "overlays", "../shared/cases/open/sites/unpa
   [join(BOOTH, "usr/sbin/boothd")]: "booth 1.2, which .ci/install unpacks",
   "/usr/lib/libplumb.so.2": "libplumb2",
   crm_ticket: "pacemaker-cli-utils",
-  arping: "iputils-arping",
 });
 
 /** Values in seconds that replace those of the recipe's booth.conf. */

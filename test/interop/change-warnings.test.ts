@@ -7,7 +7,7 @@ import { eventually } from "../eventually.ts";
 import { recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
-const skip = requires("namespaces", "overlays", { nginx: "nginx-light", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { nginx: "nginx-light" });
 const SITE = "/etc/nginx/conf.d/site.conf";
 
 test("a move warns of an edit that was made on its target a moment ago", { skip }, async (t) => {

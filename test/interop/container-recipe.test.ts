@@ -12,7 +12,6 @@ const skip = requires("namespaces", "overlays", PODMAN, {
   iptables: "iptables",
   "/usr/lib/cni/bridge": "containernetworking-plugins",
   curl: "curl",
-  arping: "iputils-arping",
 });
 
 const MAIN_PID = "$(cat /run/systole-containers/site.pid)";

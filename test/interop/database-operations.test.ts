@@ -24,7 +24,6 @@ const EXAMPLE_TIME = "2026-03-01 09:30:00+00";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   pgbackrest: "pgbackrest",
-  arping: "iputils-arping",
 });
 const skipMajor = requires({
   [join(NEW_POSTGRESQL, "bin/pg_upgrade")]: "none; .ci/install gets it from conda-forge if micromamba is installed",

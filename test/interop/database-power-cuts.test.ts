@@ -13,9 +13,7 @@ import { type Database, PASSWORD, PGDATA, POSTGRESQL, REDIS } from "../soak/data
 import { DatabaseSite } from "./database-site.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", ...VOLATILE_DISKS, POSTGRESQL.programs, REDIS.programs, {
-  arping: "iputils-arping",
-});
+const skip = requires("namespaces", "overlays", ...VOLATILE_DISKS, POSTGRESQL.programs, REDIS.programs, {});
 
 /** The replicas need a minute for the backlog, and keep confirming what they get. */
 const SLOW_LINK = "tbf rate 256kbit burst 16k latency 50ms";

@@ -16,7 +16,6 @@ import { promotedOn } from "./replicated.ts";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 
 /** The setting is valid, but names a missing group. Only the next start fails because of it. */

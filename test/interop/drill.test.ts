@@ -15,7 +15,6 @@ const skip = requires("namespaces", "overlays", {
   nginx: "nginx-light",
   haproxy: "haproxy",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 
 test("a drill of an address over a clone of nginx", { skip }, async (t) => {

@@ -15,7 +15,6 @@ const skip = requires(...SYSTEMD, "overlays", {
   nginx: "nginx-light",
   curl: "curl",
   openssl: "openssl",
-  arping: "iputils-arping",
 });
 
 const page = "docs/operate/everyday.md";

@@ -8,7 +8,7 @@ import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
-const skip = requires("namespaces", "overlays", { "redis-server": "redis-server", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { "redis-server": "redis-server" });
 
 /** `wanted`: the verdict, the effect on the database, and the codes of its reasons. */
 async function predicts(cluster: Cluster, node: ClusterNode, wanted: string): Promise<void> {

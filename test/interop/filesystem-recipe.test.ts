@@ -14,7 +14,6 @@ const skip = requires("namespaces", "overlays", {
   "mkfs.ext4": "e2fsprogs",
   nginx: "nginx-light",
   curl: "curl",
-  arping: "iputils-arping",
 });
 
 const PAGE = "docs/reference/agents/filesystem.md";

@@ -162,7 +162,7 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   },
 };
 
-const skip = ocfAgentMissing("IPaddr2") || requires({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
+const skip = ocfAgentMissing("IPaddr2") || requires({ sysctl: "procps", nft: "nftables" });
 
 inNamespaces("ip-address beside IPaddr2", { skip }, () => {
   sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");

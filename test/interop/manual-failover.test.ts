@@ -13,7 +13,7 @@ import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays");
 const TWO_NODES = { quorum: { twoNode: true } };
 
 async function addressHolders(cluster: Cluster): Promise<string> {

@@ -14,7 +14,6 @@ import { RecipeService } from "./recipe-service.ts";
 
 const skip = requires("namespaces", "overlays", ...VOLATILE_DISKS, {
   mariadbd: "mariadb-server",
-  arping: "iputils-arping",
 });
 
 const SMALL =

@@ -15,7 +15,6 @@ import { EXIT, RecipeService } from "./recipe-service.ts";
 const skip = requires("namespaces", "overlays", "loop devices", {
   mariadbd: "mariadb-server",
   "mkfs.ext4": "e2fsprogs",
-  arping: "iputils-arping",
 });
 
 const SMALL =

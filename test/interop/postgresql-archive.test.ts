@@ -18,7 +18,6 @@ import { promotedOn } from "./replicated.ts";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 const PAGE = "docs/reference/agents/postgresql.md";
 const AS_POSTGRES = "runuser -u postgres -- /usr/lib/postgresql/15/bin";

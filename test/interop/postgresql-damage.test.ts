@@ -17,7 +17,6 @@ import { promotedOn } from "./replicated.ts";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 
 const PSQL = "runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -XAtq -v ON_ERROR_STOP=1";

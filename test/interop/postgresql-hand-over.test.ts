@@ -7,7 +7,7 @@ import { requires } from "../lab/requires.ts";
 import { Walkthrough } from "../lab/walkthrough.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql" });
 const SERVER = "pg_ctlcluster --skip-systemctl-redirect 15 main";
 
 test("an administrator takes PostgreSQL over", { skip }, async (t) => {

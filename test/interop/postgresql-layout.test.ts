@@ -11,7 +11,7 @@ import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql" });
 const DATA = "/var/lib/postgresql/15/main";
 const BINARIES = "/usr/lib/postgresql/15/bin";
 const SETTINGS = "/etc/postgresql/15/main/conf.d/systole.conf";

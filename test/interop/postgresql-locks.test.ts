@@ -10,7 +10,7 @@ import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql" });
 const DATA = "/var/lib/postgresql/15/main";
 const DATA_LOCK = `${DATA}/postmaster.pid`;
 const SOCKET_LOCK = "/run/postgresql/.s.PGSQL.5432.lock";

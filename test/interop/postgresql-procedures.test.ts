@@ -17,7 +17,6 @@ import { DatabaseSite } from "./database-site.ts";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 
 /** So the other procedures show that the rights of this role suffice for a rewind and a copy. */

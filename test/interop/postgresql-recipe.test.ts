@@ -15,7 +15,6 @@ import { promotedOn } from "./replicated.ts";
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 const DATA = "/var/lib/postgresql/15/main";
 /** The `psql` in PATH is a Perl wrapper, too costly for polling. */

@@ -12,7 +12,7 @@ import { assertHealthy, followProcedure, followRecipe, recipeCluster } from "../
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql" });
 const BIN = "/usr/lib/postgresql/15/bin";
 
 test("a read-only address and a nightly backup follow the replicas", { skip }, async (t) => {

@@ -13,7 +13,7 @@ import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays", { pg_ctlcluster: "postgresql" });
 
 /** Points the link `current` at a new copy of the release, as the package does. Returns the program there. */
 function install({ directory }: Cluster, name: string): string {

@@ -11,7 +11,7 @@ import { eventually } from "../eventually.ts";
 import { recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
-const skip = requires("namespaces", { arping: "iputils-arping", ping: "iputils-ping" });
+const skip = requires("namespaces", { ping: "iputils-ping" });
 
 test("a node reacts to events", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2);

@@ -20,7 +20,6 @@ const skip = requires("namespaces", "overlays", {
   nginx: "nginx-light",
   haproxy: "haproxy",
   curl: "curl",
-  arping: "iputils-arping",
   ping: "iputils-ping",
 });
 

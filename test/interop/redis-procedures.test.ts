@@ -22,7 +22,6 @@ import { DatabaseSite } from "./database-site.ts";
 const skip = requires("namespaces", "overlays", {
   "redis-server": "redis-server",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 
 const CLI = `${adminCommand(REDIS, "127.0.0.1")} -e`;

@@ -12,7 +12,6 @@ import { requires } from "../lab/requires.ts";
 const skip = requires("namespaces", "overlays", {
   "redis-server": "redis-server",
   "redis-cli": "redis-tools",
-  arping: "iputils-arping",
   openssl: "openssl",
 });
 

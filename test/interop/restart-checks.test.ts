@@ -18,7 +18,6 @@ const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
   nginx: "nginx-light",
   nft: "nftables",
-  arping: "iputils-arping",
 });
 const ETC = "/etc/postgresql/15/main";
 

@@ -12,7 +12,7 @@ import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
+const skip = requires("namespaces", "overlays");
 /** The `psql` in PATH is a Perl wrapper, too costly for polling. */
 const PSQL = "/usr/lib/postgresql/15/bin/psql";
 

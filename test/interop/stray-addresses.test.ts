@@ -11,7 +11,7 @@ import type { Machine } from "../lab/machine.ts";
 import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { requires } from "../lab/requires.ts";
 
-const skip = requires("namespaces", { arping: "iputils-arping" });
+const skip = requires("namespaces");
 
 const WRONG_HARDWARE = "02:00:00:00:99:99";
 

@@ -21,7 +21,6 @@ const skip = requires("namespaces", "overlays", "../shared/lab", {
   nginx: "nginx-light",
   memcached: "memcached",
   curl: "curl",
-  arping: "iputils-arping",
 });
 
 /** The IPMI command Chassis Control with the argument "power down". */

@@ -24,7 +24,7 @@ import type { Shell } from "./walkthrough.ts";
 export const SITE: readonly Requirement[] = [
   ...SYSTEMD,
   "overlays",
-  { pg_ctlcluster: "postgresql", nginx: "nginx-light", nft: "nftables", arping: "iputils-arping", curl: "curl" },
+  { pg_ctlcluster: "postgresql", nginx: "nginx-light", nft: "nftables", curl: "curl" },
 ];
 
 /** The last node to be patched waits for two reboots. */

@@ -2,7 +2,7 @@
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
 import { DISK_PERMISSIONS } from "../shared/disks.ts";
-import { ROUTE_COMMANDS } from "../shared/replication/link-loss.ts";
+import { LINK_READS, ROUTE_COMMANDS } from "../shared/replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../shared/replication/parameters.ts";
 import { REPLICATION_PERMISSIONS } from "../shared/replication/peers.ts";
 import { SiteDefaults } from "../shared/site-defaults.ts";
@@ -221,6 +221,7 @@ export const permissions = {
     "copyTree {dataDirectory}/* -> /**/*.kept-*/*",
     "copyTree /**/*.systole-files/* -> /**",
   ],
+  network: LINK_READS,
   ...REPLICATION_PERMISSIONS,
 } as const;
 

@@ -2,7 +2,7 @@
 
 import { type Context, Duration, Secret, type Static, Type } from "systole/sdk";
 import { DISK_PERMISSIONS } from "../shared/disks.ts";
-import { ROUTE_COMMANDS } from "../shared/replication/link-loss.ts";
+import { LINK_READS, ROUTE_COMMANDS } from "../shared/replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../shared/replication/parameters.ts";
 import { REPLICATION_PERMISSIONS } from "../shared/replication/peers.ts";
 import { RUNTIME_DIRECTORY_PERMISSION } from "../shared/runtime-directory.ts";
@@ -140,6 +140,7 @@ export const permissions = {
     "move /**/*.seed -> /**",
   ],
   processes: ["pid *"],
+  network: LINK_READS,
   ...REPLICATION_PERMISSIONS,
 } as const;
 

@@ -9,6 +9,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exampleNotification } from "systole/sdk/testing";
 import type { ReplicationRecord } from "../../../plugins/agents/shared/replication/record.ts";
+import { fakeInterface } from "../../../sdk/testing/fake-interfaces.ts";
 import { instance, spec } from "./instance.ts";
 
 /** The promotion score of a copy that must not be promoted. */
@@ -195,6 +196,7 @@ test("after a lost carrier, the record stays open only if the route to the stand
     addPeer("node2", "running");
     answers.set("getent ahosts node2", { stdout: "192.0.2.2 STREAM node2" });
     answers.set("ip route get fibmatch 192.0.2.2", { stdout: route });
+    world.interfaces.set("eth1", fakeInterface({})).set("br0", fakeInterface({ hasCarrier: false }));
     const cutOff = [{ instance: "resource1", node: "node1" }];
     await spec.notify?.(context(), exampleNotification("pre", "demote", { demoting: cutOff, cutOff }));
     world.server.control["Latest checkpoint location"] = "0/200";
@@ -209,6 +211,7 @@ test("after a lost carrier, the record stays open only if the route to the stand
 
   assert.deepEqual(await recordAfter("192.0.2.0/24 dev eth1"), [true, 513, false, "SIGINT"]);
   assert.deepEqual(await recordAfter("192.0.2.0/24 dev eth0 linkdown"), [false, 376, true, "SIGQUIT"]);
+  assert.deepEqual(await recordAfter("192.0.2.0/24 dev br0"), [false, 376, true, "SIGQUIT"]);
 });
 
 test("another database on the stopped primary's node, as after pg_upgrade, is promoted once that is accepted", async () => {

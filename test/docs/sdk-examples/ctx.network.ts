@@ -4,7 +4,7 @@ export const permissions = { network: ["read {device}", "address {address} on {d
 
 type Parameters = { address: string; device: string };
 
-export async function takeAddress({ log, network, params }: Context<Parameters, typeof permissions>): Promise<void> {
+export async function takeAddress({ log, params, network }: Context<Parameters, typeof permissions>): Promise<void> {
   const { address, device } = params;
   if ((await network.read(device))?.hasCarrier !== true) log.warn(`${device} has no carrier.`);
 

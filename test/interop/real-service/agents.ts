@@ -101,7 +101,6 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
     ),
   },
   "ip-address": {
-    requires: [{ arping: "iputils-arping" }],
     setup: `ip link add eth0 up type veth peer name peer0
       ip link set peer0 up
       ip address add 192.0.2.1/24 dev eth0`,

@@ -14,7 +14,7 @@ const DEFAULT_MINUTES = 60;
 
 /** The value for a test's `skip` option. */
 export function requiresServers(): string | false {
-  const programs = { dpkg: "dpkg", nft: "nftables", arping: "iputils-arping", "dbus-daemon": "dbus", pkill: "procps" };
+  const programs = { dpkg: "dpkg", nft: "nftables", "dbus-daemon": "dbus", pkill: "procps" };
   return requires(...SYSTEMD, "overlays", programs) || requiresPackages();
 }
 

@@ -120,7 +120,7 @@ function installationOf(kind: Kind, seed: number, options: readonly string[]): I
 
   const programs = [kind.database, ...settings].map((each) => each.programs ?? {});
   return (
-    requires("namespaces", "overlays", { nft: "nftables", arping: "iputils-arping", tc: "iproute2" }, ...programs) || {
+    requires("namespaces", "overlays", { nft: "nftables", tc: "iproute2" }, ...programs) || {
       kind,
       settings,
     }

@@ -23,7 +23,6 @@ const PROGRAMS = {
   curl: "curl",
   openssl: "openssl",
   nft: "nftables",
-  arping: "iputils-arping",
 };
 
 /** Takes services from the queue until it is empty. */

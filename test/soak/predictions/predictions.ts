@@ -16,7 +16,6 @@ const DETECTION_MS = 1_000;
 const WORKER = join(import.meta.dirname, "worker.ts");
 const PROGRAMS = {
   nginx: "nginx-light",
-  arping: "iputils-arping",
   "redis-server": "redis-server",
   corosync: "corosync",
   "corosync-qdevice": "corosync-qdevice",

@@ -12,7 +12,6 @@ const PROGRAMS = {
   ...POSTGRESQL.programs,
   nginx: "nginx-light",
   "mkfs.ext4": "e2fsprogs",
-  arping: "iputils-arping",
   ping: "iputils-ping",
 };
 
