@@ -244,7 +244,7 @@ export class Driver<Input, Effect> {
     const { timers } = this.#options;
     const before = this.#timer;
     if (before !== undefined && !before.fired && (deadlineMs === undefined || before.atMs <= deadlineMs)) return;
-    before?.cancel();
+    if (before?.fired === false) before.cancel();
     this.#timer = undefined;
     if (deadlineMs === undefined) return;
     const delayMs = Math.min(Math.ceil(deadlineMs - timers.nowMs()), LONGEST_TIMER_MS);

@@ -9,7 +9,8 @@ import { tryOrUndefined } from "./best-effort.ts";
  * suspended.
  */
 export function nowMs(): number {
-  return Number(process.hrtime.bigint()) / 1e6;
+  const time = process.hrtime();
+  return time[0] * 1e3 + time[1] / 1e6;
 }
 
 /** Wall-clock milliseconds since 1970. */

@@ -26,6 +26,7 @@ export class BrokenLinks {
   /** Updates `texts` from the peer table, and returns the explanations that are new. */
   update(table: PeerTable, nowMs: number): [NodeId, string][] {
     const links = silentLinks(table);
+    if (links.length === 0 && this.#silentSinceMs.size === 0) return [];
     this.#silentSinceMs = new Map(links.map((link) => [`${link}`, this.#silentSinceMs.get(`${link}`) ?? nowMs]));
 
     const limitMs = nowMs - BROKEN_TIMEOUTS * this.#config.detectionTimeoutMs;

@@ -29,6 +29,7 @@ const TAG_BYTES = 16;
 const MAGIC = 0x53;
 const CLUSTER_BYTES = 8;
 const SESSION_BYTES = 8;
+const GCM_OPTIONS = { authTagLength: TAG_BYTES };
 
 /**
  * How far a datagram may lag behind the sender's newest: covers a bulk transfer on one link and heartbeats on a slow
@@ -94,6 +95,8 @@ export class DatagramCipher {
   readonly #options: CipherOptions;
   readonly #cluster: Buffer;
   readonly #session: Buffer;
+  /** The header of this node's datagrams. Only the receiver and the counter change. */
+  readonly #header: Buffer;
   #clusterKeys: readonly Uint8Array[] = [];
   #key: Buffer = Buffer.alloc(0);
   #peers: ReadonlySet<NodeId>;
@@ -106,6 +109,7 @@ export class DatagramCipher {
     this.#options = options;
     this.#session = newSession(options);
     this.#cluster = clusterHash(options.cluster);
+    this.#header = newHeader(options, this.#cluster, this.#session);
     this.#peers = new Set(options.peers);
     this.setKeys(options);
   }
@@ -139,21 +143,13 @@ export class DatagramCipher {
   }
 
   encrypt(to: NodeId, plain: Uint8Array): Uint8Array {
-    const { self, incarnation, featureLevel } = this.#options;
     this.#counter += 1;
     assert(this.#counter < MAX_COUNTER, "the counter of encrypted datagrams has run out");
-    const header = Buffer.allocUnsafe(HEADER_BYTES);
-    header[0] = MAGIC;
-    header[1] = WIRE_VERSION;
-    header.writeUInt16BE(featureLevel, 2);
-    this.#cluster.copy(header, 4);
-    header.writeUInt32BE(self, 12);
+    const header = this.#header;
     header.writeUInt32BE(to, 16);
-    this.#session.copy(header, 20);
-    writeUint64(header, incarnation, 28);
     writeUint64(header, this.#counter, 36);
 
-    const cipher = createCipheriv("aes-256-gcm", this.#key, nonceOf(header), { authTagLength: TAG_BYTES });
+    const cipher = createCipheriv("aes-256-gcm", this.#key, nonceOf(header), GCM_OPTIONS);
     cipher.setAAD(header);
     const body = cipher.update(plain);
     cipher.final();
@@ -173,13 +169,13 @@ export class DatagramCipher {
     const from = bytes.readUInt32BE(12);
     if (sender !== undefined && from !== sender) return "misnumbered";
 
-    const session = bytes.subarray(20, 28);
     const incarnation = readUint64(bytes, 28);
     const counter = readUint64(bytes, 36);
     const known = this.#sessions.get(from);
-    const current = known?.session.equals(session) === true ? known : undefined;
+    const current = known !== undefined && hasAt(bytes, 20, known.session) ? known : undefined;
     if (current !== undefined && !current.window.isNew(counter)) return "replayed";
 
+    const session = current?.session ?? bytes.subarray(20, 28);
     const keys = current?.keys ?? this.#deriveKeys(from, session);
     const plain = decryptWithAny(bytes, keys);
     if (plain === undefined) return "wrong-key";
@@ -216,7 +212,7 @@ export class DatagramCipher {
     const version = bytes[1] ?? 0;
     if (version > WIRE_VERSION) return "too-new";
     if (version < WIRE_VERSION) return "too-old";
-    if (!bytes.subarray(4, 4 + CLUSTER_BYTES).equals(this.#cluster)) return "foreign-cluster";
+    if (!hasAt(bytes, 4, this.#cluster)) return "foreign-cluster";
     const from = bytes.readUInt32BE(12);
     if (senders?.has(from) === false) return "unknown-node";
     if (bytes.readUInt32BE(16) !== this.#options.self) return "misdirected";
@@ -230,6 +226,24 @@ export class DatagramCipher {
     const context = Buffer.concat([Buffer.from("systole datagram"), info, session]);
     return this.#clusterKeys.map((key) => Buffer.from(hkdfSync("sha256", key, this.#cluster, context, 32)));
   }
+}
+
+function newHeader({ self, incarnation, featureLevel }: CipherOptions, cluster: Buffer, session: Buffer): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES);
+  header[0] = MAGIC;
+  header[1] = WIRE_VERSION;
+  header.writeUInt16BE(featureLevel, 2);
+  header.set(cluster, 4);
+  header.writeUInt32BE(self, 12);
+  header.set(session, 20);
+  writeUint64(header, incarnation, 28);
+  return header;
+}
+
+/** Compares public bytes in place. For so few, that is cheaper than a view and a native call. */
+function hasAt(bytes: Buffer, start: number, expected: Buffer): boolean {
+  for (let at = 0; at < expected.length; at += 1) if (bytes[start + at] !== expected[at]) return false;
+  return true;
 }
 
 function newSession({ incarnation, generation }: CipherOptions): Buffer {
@@ -266,7 +280,7 @@ function decryptWithAny(bytes: Buffer, keys: readonly Buffer[]): Uint8Array | un
 function decryptWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
   const header = bytes.subarray(0, HEADER_BYTES);
   const end = bytes.length - TAG_BYTES;
-  const decipher = createDecipheriv("aes-256-gcm", key, nonceOf(header), { authTagLength: TAG_BYTES });
+  const decipher = createDecipheriv("aes-256-gcm", key, nonceOf(header), GCM_OPTIONS);
   decipher.setAAD(header);
   decipher.setAuthTag(bytes.subarray(end));
   const plain = decipher.update(bytes.subarray(HEADER_BYTES, end));
@@ -280,8 +294,8 @@ function decryptWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
 
 /** 96 bits: zeroes and the counter. The key belongs to one session, so no nonce is used twice with it. */
 function nonceOf(header: Buffer): Buffer {
-  const nonce = Buffer.allocUnsafe(12).fill(0);
-  header.copy(nonce, 4, 36, 44);
+  const nonce = Buffer.allocUnsafe(12);
+  for (let at = 0; at < nonce.length; at += 1) nonce[at] = at < 4 ? 0 : (header[32 + at] ?? 0);
   return nonce;
 }
 

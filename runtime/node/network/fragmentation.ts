@@ -10,6 +10,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { closed } from "../../model/values/schema.ts";
 import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
+import { HeartbeatTemplate } from "../../protocol/heartbeat-template.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import { count } from "../../services/wire/fields.ts";
 import { type Decrypted, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
@@ -48,6 +49,8 @@ export class DatagramParts {
   #lastId = 0;
   /** The last encoding, for reuse: the same heartbeat goes to every peer on every link. */
   #last: { readonly datagram: object; readonly whole: Uint8Array } | undefined;
+  #ownTemplate: HeartbeatTemplate | undefined;
+  readonly #peerTemplates = new Map<NodeId, HeartbeatTemplate | undefined>();
 
   /** `maxBytes`: the largest encrypted datagram that the transport may get. */
   constructor(maxBytes: number) {
@@ -56,7 +59,7 @@ export class DatagramParts {
 
   /** The plaintexts to send. */
   encode(datagram: Datagram | RosterDatagram): readonly Uint8Array[] {
-    if (this.#last?.datagram !== datagram) this.#last = { datagram, whole: this.#datagrams.encode(datagram) };
+    if (this.#last?.datagram !== datagram) this.#last = { datagram, whole: this.#encodeWhole(datagram) };
     const { whole } = this.#last;
     if (whole.length <= this.#plainBytes) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
@@ -70,12 +73,31 @@ export class DatagramParts {
 
   /** The datagram or a rejection; undefined while parts are missing. Never throws. */
   decode(decrypted: Pick<Decrypted, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
-    const decoded = this.#datagrams.decode(decrypted.bytes);
+    const decoded = this.#decodeWhole(decrypted.from, decrypted.bytes);
     if (!("rejection" in decoded) || decoded.rejection.code !== "unknown-type") return decoded;
     const part = this.#parts.decode(decrypted.bytes);
     if ("rejection" in part) return decoded;
     const whole = this.#join(decrypted.from, `${decrypted.incarnation} ${part.value.id}`, part.value);
-    return whole && this.#datagrams.decode(whole);
+    return whole && this.#decodeWhole(decrypted.from, whole);
+  }
+
+  #encodeWhole(datagram: Datagram | RosterDatagram): Uint8Array {
+    if (datagram.type === "heartbeat") {
+      const bytes = this.#ownTemplate?.encode(datagram);
+      if (bytes !== undefined) return bytes;
+      this.#ownTemplate = HeartbeatTemplate.of(datagram);
+    }
+    return this.#datagrams.encode(datagram);
+  }
+
+  #decodeWhole(from: NodeId, bytes: Uint8Array): Decoded<Datagram | RosterDatagram> {
+    const value = this.#peerTemplates.get(from)?.decode(bytes);
+    if (value !== undefined) return { value };
+
+    const decoded = this.#datagrams.decode(bytes);
+    if ("value" in decoded && decoded.value.type === "heartbeat")
+      this.#peerTemplates.set(from, HeartbeatTemplate.of(decoded.value));
+    return decoded;
   }
 
   #join(from: NodeId, key: string, { index, of, bytes }: Part): Uint8Array | undefined {

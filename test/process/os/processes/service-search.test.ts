@@ -35,7 +35,7 @@ function quietMachine(t: TestContext) {
   const redirected = (path: string) => (COUNTERS.includes(path) ? join(directory, basename(path)) : path);
   const opens = t.mock.method(fs, "openSync", (path: string, flags: string) => openSync(redirected(path), flags)).mock;
   const listings = t.mock.method(fs, "readdirSync").mock;
-  t.mock.method(process.hrtime, "bigint", () => 0n);
+  t.mock.method(process, "hrtime", () => [0, 0]);
   syncBuiltinESMExports();
   return { opens, listings, setForks };
 }
