@@ -12,6 +12,8 @@ interface Load {
 const BUSY: Load = { share: 0.1, excessMs: 3_000 };
 /** Enough for garbage collection to delay the work. */
 const SATURATED: Load = { share: 0.4, excessMs: 1_000 };
+/** The same with a large configuration, whose collections take long. Monitors of 1,000 resources stay far below it. */
+const SATURATED_WHEN_LARGE: Load = { share: 0.2, excessMs: 500 };
 /** A whole core for ten seconds. No event in a small cluster takes that, only a flood of requests. */
 const OVERLOADED: Load = { share: 0.7, excessMs: 3_000 };
 /** Older work is forgotten, so that the end of a load is noticed within a minute or so. */
@@ -86,6 +88,7 @@ function floodGauge(): (sample: ProcessSample) => boolean {
 export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
   const busy = loadGauge(BUSY);
   const saturated = loadGauge(SATURATED);
+  const saturatedWhenLarge = loadGauge(SATURATED_WHEN_LARGE);
   const overloaded = loadGauge(OVERLOADED);
   const flooded = floodGauge();
   let wasBusy = false;
@@ -95,7 +98,8 @@ export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
     // returned.
     wasBusy ||= busy(sample);
     const isFlooded = flooded(sample);
-    const favoursSpeed = (saturated(sample) && wasBusy) || isFlooded;
+    const isLargeAndBusy = saturatedWhenLarge(sample) && sample.hasLargeWork;
+    const favoursSpeed = (saturated(sample) && wasBusy) || isLargeAndBusy || isFlooded;
     // V8 counts calls without regard to time, and keeps what it compiles. Rare paths would fill the heap for days.
     const wantsCompilation = overloaded(sample) || isFlooded || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
     const usesAllCompilers = wantsCompilation && favoursSpeed;

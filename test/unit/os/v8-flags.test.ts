@@ -57,9 +57,15 @@ test("an old node gets all compilers under a lasting overload", () => {
   assert.deepEqual(switches(seconds, "maglev"), [600, 609, 657]);
 });
 
-test("with a large configuration, an old node compiles like a new one", () => {
+test("with a large configuration, a transition favours speed, and monitors alone do not", () => {
+  const seconds = [...lasting(100, 100), ...lasting(20, 350), ...lasting(100, 100)];
+  assert.deepEqual(switches(seconds, "optimize-for-size", true), [103, 149]);
+  assert.deepEqual(switches(seconds), []);
+});
+
+test("with a large configuration, an old node keeps all its compilers", () => {
   assert.deepEqual(switches([...WARM_UP, ...BURST], "maglev", true), []);
-  assert.deepEqual(switches([...WARM_UP, ...BURST], "turbofan", true), [603, 619]);
+  assert.deepEqual(switches([...WARM_UP, ...BURST], "turbofan", true), [600, 639]);
 });
 
 test("a flood of changes frees heap and compilers at a moderate load, but a catch-up does not", () => {

@@ -32,7 +32,7 @@ export interface RecorderDeps {
   readonly host: NodeHost;
   readonly log: Log;
   readonly secrets: Pick<KnownSecrets, "redact">;
-  readonly machine: Pick<NodeMachine, "pendingResources" | "fencingHistory">;
+  readonly machine: Pick<NodeMachine, "pendingResources" | "fencingHistory" | "isCrowded">;
   /** When an earlier incarnation last wrote an event. */
   readonly lastEventEpochMs: number;
   /** Whether this node was asked to stop between these times. */
@@ -96,6 +96,7 @@ export class Recorder {
         scope,
         peers: () => host.rpc.peers,
         call: (peer, params) => host.rpc.call(peer, "marks", params),
+        isCrowded: () => machine.isCrowded,
         onAdded(marks) {
           file.add(marks);
           reconcileAtRest();

@@ -13,6 +13,8 @@ import { Replayer } from "../availability/replayer.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
 const BATCH_MS = 100;
+/** The same while many operations run. Marks would otherwise be a third of all messages. */
+const CROWDED_BATCH_MS = 1_000;
 /** Delays the comparison after a change of the view, so that a failover goes first. */
 const COMPARE_AFTER_MS = 1_000;
 
@@ -21,6 +23,7 @@ export interface ReplicaDeps {
   readonly peers: () => readonly NodeId[];
   /** Resolves with undefined if the peer does not respond. */
   readonly call: (peer: NodeId, params: RpcParams<"marks">) => Promise<RpcResult<"marks"> | undefined>;
+  readonly isCrowded: () => boolean;
   readonly scope: ObserverScope;
   /** Called with the marks that are new to this copy. */
   readonly onAdded: (marks: readonly Mark[]) => void;
@@ -80,7 +83,7 @@ export class Replica {
     if (!this.#isBatching) return;
 
     for (const peer of this.#deps.peers()) this.#deps.scope.run(() => this.#exchange(peer, { marks }));
-    this.#deps.scope.timers.after(BATCH_MS, () => this.#send());
+    this.#deps.scope.timers.after(this.#deps.isCrowded() ? CROWDED_BATCH_MS : BATCH_MS, () => this.#send());
   }
 
   #compareLater(peer: NodeId): void {
