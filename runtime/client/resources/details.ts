@@ -18,7 +18,7 @@ import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { readResourcePattern } from "../../model/values/pattern.ts";
 import type { Definitions } from "../../services/scheduler/mod.ts";
-import { operationOf, primitivesWithin } from "../../services/scheduler/read.ts";
+import { operationOf } from "../../services/scheduler/read.ts";
 
 type Values = Readonly<Record<string, string>>;
 
@@ -155,7 +155,7 @@ const SHOWN_SEPARATELY = ["name", "interval", "timeout", "role", "on-fail"];
  * are configured or not.
  */
 export function operationsOf(definitions: Definitions, id: string, implicit = ["start", "stop"]): OperationDetails[] {
-  const primitive = definitions.resources.flatMap(primitivesWithin).find((candidate) => candidate.id === id);
+  const primitive = definitions.primitives.find((candidate) => candidate.id === id);
   if (primitive === undefined) return [];
 
   const defaults = childNamed(definitions.configuration, "op_defaults");

@@ -1,18 +1,26 @@
 // Finds and renames references to a resource in constraints, for example when a clone is replaced by its child.
 
-import { type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { append, memoize } from "../../kernel/objects.ts";
 import { idOf } from "../cib/elements.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, mapChildrenNamed, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
-/**
- * The ids of the constraints that name a resource or tag: those that renaming it would change. The new name in that
- * test is arbitrary.
- */
-export function constraintsOn(cib: Element, id: string): string[] {
-  return constraintsOf(cib)
-    .filter((constraint) => !sameElement(constraint, renamed(constraint, id, `${id}-`)))
-    .map(idOf);
+const constraintsByName = memoize((cib: Element) => {
+  const ids = new Map<string, string[]>();
+  for (const constraint of constraintsOf(cib))
+    for (const name of new Set(namesIn(constraint))) append(ids, name, idOf(constraint));
+  return ids;
+});
+
+/** The ids of the constraints that name a resource or tag. */
+export function constraintsOn(cib: Element, id: string): readonly string[] {
+  return constraintsByName(cib).get(id) ?? [];
+}
+
+function namesIn(constraint: Element): string[] {
+  const members = childrenNamed(constraint, "resource_set").flatMap(({ children }) => children.map(idOf));
+  return [...RESOURCE_ATTRIBUTES.flatMap((name) => constraint.attributes[name] ?? []), ...members];
 }
 
 export function renameEdits(cib: Element, from: string, to: string): CibEdit[] {

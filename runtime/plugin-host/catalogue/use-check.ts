@@ -39,6 +39,17 @@ import { checkAlertSafety, checkResourceSafety, effectiveParameters, type Safety
 /** Resolves to a plugin's manifest, or to the reason why there is none. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
 
+/** Looks each plugin up only once, however many resources use it. */
+function caching(lookup: Lookup): Lookup {
+  const found = new Map<string, ReturnType<Lookup>>();
+  return (wanted) => {
+    const key = `${wanted.kind} ${wanted.name}`;
+    const manifest = found.get(key) ?? lookup(wanted);
+    found.set(key, manifest);
+    return manifest;
+  };
+}
+
 /** A lookup that finds these manifests in place of the current plugins of their names, as for a planned update. */
 export function preferring(candidates: readonly Manifest[], lookup: Lookup): Lookup {
   return async (wanted) =>
@@ -88,12 +99,13 @@ async function checkBundle(
 /** Finds the agents, devices, parameters and operations of a <configuration> that cannot run, or are unsafe. */
 export async function checkUse(
   configuration: Element,
-  lookup: Lookup,
+  findPlugin: Lookup,
   installed: AgentLookup = async () => "It is not known which agents are installed here.",
   fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
   transport?: string,
   hasOlderNodes = false,
 ): Promise<Diagnostic[]> {
+  const lookup = caching(findPlugin);
   const problems = new Diagnostics();
   const above = { parent: undefined, name: "cib", id: undefined };
   const survey = surveyConfiguration(configuration, above, new Diagnostics("errors"));

@@ -10,7 +10,7 @@ import { observe } from "./observe/observe.ts";
 
 export { isWithheld } from "./compile/tickets.ts";
 export { changeOf, currentDigests } from "./define/changes.ts";
-export { define, primitivesWithin } from "./define/define.ts";
+export { define } from "./define/define.ts";
 export { operationOf } from "./define/operations.ts";
 export { parametersOf } from "./define/parameters.ts";
 export { failCountsOn, NO_FAILURES } from "./observe/fail-counts.ts";
