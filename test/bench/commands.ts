@@ -6,12 +6,14 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { change } from "../../runtime/cli/demo/operator.ts";
+import type { Connection } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, PROGRAM } from "../lab/cluster.ts";
+import { configuration, PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
+import { surveyCommands, surveyViews, variedConfiguration } from "./commands-survey.ts";
 import { reportComparison } from "./comparison.ts";
 import { median } from "./figures.ts";
 import { dummies } from "./live-pacemaker.ts";
@@ -102,12 +104,41 @@ function pacemakerCommands(lab: CorosyncRing, resources: number): Command[] {
   ];
 }
 
+/** Waits until this many resources or more are running. */
+async function awaitRunning(client: Connection, resources: number): Promise<void> {
+  const isDone = async () => {
+    const { nodes, transition } = await readStatus(client, WAIT_MS);
+    return transition === undefined && nodes.reduce((sum, one) => sum + one.running, 0) >= resources;
+  };
+  await eventually(isDone, "all resources run", { timeoutMs: WAIT_MS });
+}
+
+async function survey(nodes: number, resources: number): Promise<void> {
+  // Frequent heartbeats would blur the nodes' CPU time.
+  await withCluster({ nodes, config: { detectionTimeoutMs: 10_000 } }, async (cluster, members) => {
+    const [{ node, client }] = members;
+    const element = parseXml(configuration(cluster, variedConfiguration(cluster, resources)));
+    await change(client, [{ edit: "replace-configuration", element }], "bench");
+    await awaitRunning(client, resources);
+
+    const nodePids = members.map((member) => member.client.hello.pid);
+    const site = { socket: node.socketPath, directory: cluster.directory, nodePids };
+    process.stdout.write(
+      `${nodes} nodes, ${resources} resources. In ms: elapsed, CPU of the client, CPU of the nodes\n`,
+    );
+    await surveyViews(site);
+    await surveyCommands(site);
+  });
+}
+
 /**
  * Prints the median and the range for each command. The time that a node spends on its answer counts only as elapsed
  * time.
  */
 export async function benchCommands(options: readonly string[]): Promise<void> {
   const resources = numberOption(options, "resources", 10);
+  if (options.includes("--survey")) return await survey(numberOption(options, "nodes", NODES), resources);
+
   const rounds = numberOption(options, "rounds", 21);
   const skipped = options.includes("--alone")
     ? "--alone"
@@ -127,8 +158,7 @@ export async function benchCommands(options: readonly string[]): Promise<void> {
         [{ edit: "replace-configuration", element: parseXml(configuration(cluster, wanted)) }],
         "bench",
       );
-      const running = async () => (await readStatus(client)).nodes.reduce((sum, one) => sum + one.running, 0);
-      await eventually(async () => (await running()) === resources, "all resources run");
+      await awaitRunning(client, resources);
       process.stdout.write(`Node.js ${process.version}, ${NODES} nodes, ${resources} resources, ${rounds} rounds\n`);
       await compare([...ourCommands(node.socketPath), ...theirs], rounds);
     });

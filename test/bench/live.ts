@@ -10,6 +10,7 @@ import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { raisePriority } from "../../runtime/os/scheduling-priority.ts";
 import { type Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { reportPaired } from "./against.ts";
 import { reportComparison } from "./comparison.ts";
 import { percentile } from "./figures.ts";
 import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
@@ -93,6 +94,7 @@ async function measure(
   const give = () => change(first.client, [{ edit: "replace-configuration", element }], "start all");
   const seconds = await phase({ name: "start", act: give, watched: members, running: resources, online: 3 });
   const eachMs = (busyMs() - beforeMs) / (resources * ACTIONS);
+  reportPaired(`CPU time of an action, ${resources} resources`, eachMs);
   const memory = members.map(({ client }) => proportionalMebibytes(client.hello.pid).toFixed(0));
   print("", `${eachMs.toFixed(2)} ms of CPU time an action; memory ${memory.join(", ")} MiB`);
 

@@ -35,7 +35,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   commands: {
     summary:
-      "elapsed and CPU time of status, crm_mon and completion; Pacemaker's crm_mon and pcs status beside them [--rounds N] [--resources N] [--alone]",
+      "elapsed and CPU time of status, crm_mon and completion; Pacemaker's crm_mon and pcs status beside them [--rounds N] [--resources N] [--alone]; with --survey [--nodes N], every command and console view once",
     run: async (options) => (await import("./commands.ts")).benchCommands(options),
   },
   "control-groups": {

@@ -28,6 +28,14 @@ export function threadMs(pid: number, thread: number | string): number {
   return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
 }
 
+/** CPU time of a process without its children, in ticks of 10 ms. Threads that have ended count too. */
+export function ownCpuTimeMs(pid: number | undefined): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
+    .replace(/^.*\) /s, "")
+    .split(" ");
+  return (Number(fields[11]) + Number(fields[12])) * 10;
+}
+
 /** CPU time of all threads of a process and its children. */
 export function cpuTimeMs(pid: number | undefined): number {
   if (pid === undefined) return 0;
