@@ -22,7 +22,7 @@ import {
 } from "./network/frames.ts";
 import { shortest } from "./network/ip.ts";
 import { allLinks, KERNEL, type Link } from "./network/links.ts";
-import { checked, encodeNumber } from "./network/netlink.ts";
+import { checked, encodeNumber, unless } from "./network/netlink.ts";
 import { type Filter, systemCalls } from "./watch/descriptors.ts";
 
 const AF_PACKET = 17;
@@ -54,7 +54,9 @@ let sender: number | undefined;
 function send(link: Link, { etherType, to, payload }: Frame): void {
   const address = linkAddress(link, etherType, to);
   sender ??= openPacketSocket();
-  checked(systemCalls().sendTo(sender, payload, payload.length, 0, address, address.length));
+  const result = systemCalls().sendTo(sender, payload, payload.length, 0, address, address.length);
+  // A full queue drops the frame, as a switch may. That is no fault.
+  unless(["ENOBUFS"], () => checked(result));
 }
 
 /** The caller must know that the link has these addresses. Throws NetworkError. */

@@ -7,7 +7,7 @@ import { type AssignedAddress, isInSubnet, type Network, type NetworkInterface, 
 export interface FakeInterface {
   isUp: boolean;
   hasCarrier: boolean;
-  /** With their prefix lengths, such as `192.0.2.1/24`. */
+  /** With their prefix lengths, such as `192.0.2.1/24`. Write IPv6 in its shortest form. */
   addresses: string[];
   /** Those of `addresses` that are deprecated. */
   deprecated: string[];

@@ -155,6 +155,16 @@ inNamespaces("ip-address with a neighbour", { skip: requires({ nft: "nftables" }
     assert.doesNotMatch(ip("-n", HERE, "address", "show", "dev", DEVICE), /192\.0\.2\.5|db8::5/);
   });
 
+  test("a resource can have hundreds of addresses", async () => {
+    const hosts = Array.from({ length: 120 }, (_, index) => 100 + index);
+    const address = hosts.map((host) => `192.0.2.${host}/24 2001:DB8::${host}/64`).join(" ");
+    const resource = agents.resource("ip-address", { address, device: DEVICE }, "many");
+    await assertAnnounces("2001:db8::219", () => resource.does("start"));
+    assert.equal(await resource.state(), "running");
+    await resource.does("stop");
+    assert.doesNotMatch(ip("address", "show", "dev", DEVICE), /\b219\//);
+  });
+
   test("with `source`, connections of this node come from the address, and afterwards as before", async () => {
     const routes = () => ["-4", "-6"].map((version) => ip("-n", HERE, version, "route", "show", "dev", DEVICE));
     ip("-n", HERE, "address", "add", "2001:db8::1/64", "dev", DEVICE, "nodad");

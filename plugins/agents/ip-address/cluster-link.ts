@@ -5,16 +5,14 @@
 // stopped. So an address counts as the node's own only if the cluster has a UDP socket on it. The node publishes such
 // an address in an attribute, because other nodes must not start it either.
 
-import { type Address, isSame, textsOf } from "./addresses.ts";
+import { type Address, shortest, textsOf } from "./addresses.ts";
 import type { Configured } from "./manifest.ts";
 
 /** The addresses known to be virtual IPs: added here, or checked already. */
-const floating: Address[] = [];
-
-const isFloating = (address: Address): boolean => floating.some((known) => isSame(known, address));
+const floating = new Set<string>();
 
 export function noteFloating(addresses: readonly Address[]): void {
-  floating.push(...addresses.filter((address) => !isFloating(address)));
+  for (const { address } of addresses) floating.add(address);
 }
 
 /** The addresses that Systole or Corosync uses for cluster traffic. */
@@ -22,7 +20,7 @@ export async function clusterLinksAmong(
   { attributes, network, resource }: Configured,
   present: readonly Address[],
 ): Promise<readonly Address[]> {
-  if (present.every(isFloating)) return [];
+  if (present.every(({ address }) => floating.has(address))) return [];
 
   const used = await network.usedByCluster(textsOf(present));
   const links = present.filter(({ address }) => used.includes(address));
@@ -50,8 +48,10 @@ export async function linkOfOtherNode(
 ): Promise<string | undefined> {
   const others = (await cluster.nodes()).filter(({ name }) => name !== node);
   const warnings = others.map(async ({ name }) => {
-    const own = (await attributes.get(`own-address-${resource}`, name).catch(() => undefined))?.split(" ");
-    const link = addresses.find((one) => own?.some((address) => isSame(one, { address })));
+    const own = (await attributes.get(`own-address-${resource}`, name).catch(() => undefined))
+      ?.split(" ")
+      .map(shortest);
+    const link = addresses.find(({ address }) => own?.includes(address));
     return link && linkWarning(link, name);
   });
   return (await Promise.all(warnings)).find((warning) => warning !== undefined);

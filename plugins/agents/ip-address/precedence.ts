@@ -10,14 +10,19 @@ import { type Address, find, isSame, versionOf } from "./addresses.ts";
 import type { Ctx } from "./manifest.ts";
 import { isOfKernel, sourcesOf } from "./source.ts";
 
-/** The node's own IPv4 addresses whose networks contain the whole network of this one. */
-function ownAround(found: NetworkInterface, { address, prefix }: Address, all: readonly Address[]): AssignedAddress[] {
-  const isOwn = (one: AssignedAddress) => !one.isDeprecated && !all.some((ours) => isSame(ours, one));
-  return found.addresses.filter((one) => one.prefix <= prefix && isInSubnet(address, one) && isOwn(one));
+/** The addresses of the interface that may be the node's own. */
+function ownOf(found: NetworkInterface, all: readonly Address[]): readonly Address[] {
+  return found.addresses.filter((one) => !one.isDeprecated && !all.some((ours) => isSame(ours, one)));
+}
+
+/** The prefix lengths of those own addresses whose networks contain the whole network of this one. */
+function prefixesAround(own: readonly Address[], { address, prefix }: Address): number[] {
+  return own.flatMap((one) => (one.prefix <= prefix && isInSubnet(address, one) ? one.prefix : []));
 }
 
 /** How the addresses are to be on the interface. */
 export function wantedOn({ params }: Ctx, found: NetworkInterface, all: readonly Address[]): NewAddress[] {
+  const own = ownOf(found, all);
   return all.map((one) => {
     const { address, prefix } = one;
     if (versionOf(address) === 6)
@@ -25,15 +30,15 @@ export function wantedOn({ params }: Ctx, found: NetworkInterface, all: readonly
     // A single address brings no route.
     if (params.source || prefix === 32) return { address, prefix, isDeprecated: false };
 
-    const own = ownAround(found, one, all).map((around) => around.prefix);
-    return { address, prefix: own.length === 0 ? prefix : Math.max(...own), isDeprecated: own.length === 0 };
+    const around = prefixesAround(own, one);
+    return { address, prefix: around.length === 0 ? prefix : Math.max(...around), isDeprecated: around.length === 0 };
   });
 }
 
 /** Whether Linux prefers it to the node's own address, as after a DHCP client has removed and added that. */
 function isAhead(found: NetworkInterface, present: AssignedAddress, all: readonly Address[]): boolean {
   const isPrimary = versionOf(present.address) === 4 && !present.isSecondary && present.prefix < 32;
-  return isPrimary && ownAround(found, present, all).length > 0;
+  return isPrimary && prefixesAround(ownOf(found, all), present).length > 0;
 }
 
 /** Corrects addresses that are all present: those that something else has added, and those that have moved ahead. */

@@ -6,7 +6,7 @@
 // The kernel drops a route together with its source address, so the routes are restored before the address is removed.
 
 import { isInSubnet, type NetworkInterface, type Route } from "systole/sdk";
-import { type Address, find, isSame, versionOf } from "./addresses.ts";
+import { type Address, find, versionOf } from "./addresses.ts";
 import { type Ctx, reasonOf } from "./manifest.ts";
 import { savedRoutes, saveRoutes } from "./saved-routes.ts";
 
@@ -35,8 +35,6 @@ export function isOfKernel({ protocol }: Route): boolean {
 
 const keyOf = ({ destination, metric, typeOfService = 0 }: Route): string =>
   `${destination} ${metric} ${typeOfService}`;
-const comesFrom = ({ source }: Route, address: string) =>
-  source !== undefined && isSame({ address: source }, { address });
 const withSource = ({ source: _, ...route }: Route, source?: string): Route => (source ? { ...route, source } : route);
 
 /** The routes whose source can be set: not link-local ones, nor those from router advertisements. */
@@ -62,7 +60,7 @@ function kernelSourceOf(route: Route, found: NetworkInterface): string | undefin
 function isClaimed(route: Route, found: NetworkInterface): boolean {
   if (!isOfKernel(route) || route.source === undefined) return false;
   const original = kernelSourceOf(route, found);
-  return versionOf(route.destination) === 6 || (original !== undefined && !comesFrom(route, original));
+  return versionOf(route.destination) === 6 || (original !== undefined && route.source !== original);
 }
 
 /** Runs `work` on the current state of the interface, while no other resource changes the source of its routes. */
@@ -97,17 +95,17 @@ async function claimRoutes(ctx: Ctx, found: NetworkInterface, address: string, c
 
   // A new process knows no holder, and decides by the routes alone.
   const holder = holders.get(slot);
-  const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && comesFrom(route, holder));
-  const owner = routes.find((route) => isHeld(route) && !comesFrom(route, address))?.source;
+  const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && route.source === holder);
+  const owner = routes.find((route) => isHeld(route) && route.source !== address)?.source;
   if (owner !== undefined)
     return `${owner} was the source first, and stays it until it stops. Set source=true for only one address of an interface.`;
-  const taken = new Set(routes.filter((route) => comesFrom(route, address)).map(keyOf));
+  const taken = new Set(routes.filter((route) => route.source === address).map(keyOf));
   if (claim !== "check" || taken.size > 0) holders.set(slot, address);
 
   const before = (await savedRoutes(state)) ?? [];
   const known = new Set(before.map(keyOf));
   const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
-  const wanted = routes.filter((route) => !comesFrom(route, address) && isWanted(route));
+  const wanted = routes.filter((route) => route.source !== address && isWanted(route));
   if (claim === "check") return wanted[0] && `the route to ${wanted[0].destination} has another source.`;
 
   // A deleted route is forgotten, so that no stop restores it.
@@ -140,7 +138,7 @@ async function restoreRoutes(ctx: Ctx, found: NetworkInterface, source: Address,
   // The kernel drops no IPv6 routes. An interface that is down has no routes and accepts none.
   const isDropped = versionOf(source.address) === 4 && found.isUp && find(found, source) === undefined;
   const ours = [
-    ...routes.filter((route) => comesFrom(route, source.address)),
+    ...routes.filter((route) => route.source === source.address),
     ...(isDropped ? missingOf(before, routes) : []),
   ];
 
