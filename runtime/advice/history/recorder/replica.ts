@@ -13,7 +13,7 @@ import { Replayer } from "../availability/replayer.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
 const BATCH_MS = 100;
-/** The same while many operations run. Marks would otherwise be a third of all messages. */
+/** The same while many operations run. Each message also ends a batch of their results (outbox.ts). */
 const CROWDED_BATCH_MS = 1_000;
 /** Delays the comparison after a change of the view, so that a failover goes first. */
 const COMPARE_AFTER_MS = 1_000;
