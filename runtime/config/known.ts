@@ -102,7 +102,7 @@ export interface Agents {
     readonly keepConnections?: Flag;
     /** After a stop, relay new TCP connections of an IPv4 address to its next node; needs nftables */
     readonly relayConnections?: Flag;
-    /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
+    /** The time over which the start spreads its first announcements. Default: 0s */
     readonly announceFor?: Duration;
   };
   /** One MariaDB server on one data directory */

@@ -69,6 +69,50 @@ inNamespaces("ip-address and the node's routes", {}, () => {
     }
   });
 
+  test("of two default routes with one metric, the first stays in use, and both survive", async (t) => {
+    reset();
+    sh("ip route append default via 192.0.2.249 dev eth0");
+    const [before, vip] = [sh("ip -4 route"), newHost(t)("a", "192.0.2.10/24")];
+
+    await vip.does("start");
+    assert.match(sh("ip route get 198.51.100.1"), /via 192.0.2.254 .*src 192.0.2.10/);
+    assert.deepEqual([await vip.state(), vip.report().includes("degraded")], ["running", false]);
+    await vip.does("stop");
+    assert.equal(sh("ip -4 route"), before);
+  });
+
+  for (const [address, source] of [
+    ["192.0.2.10/24", "false"],
+    ["192.0.2.10/32", "true"],
+  ])
+    test(`${address} survives a renewal of the node's own address, and its stop leaves no route behind`, async (t) => {
+      reset();
+      sh(
+        "echo 0 >/proc/sys/net/ipv4/conf/all/promote_secondaries; echo 0 >/proc/sys/net/ipv4/conf/eth0/promote_secondaries",
+      );
+      const [before, vip] = [sh("ip -4 route show 192.0.2.0/24"), newHost(t)("a", address, source)];
+
+      await vip.does("start");
+      sh("ip address del 192.0.2.1/24 dev eth0; ip address add 192.0.2.1/24 dev eth0");
+      assert.equal(await vip.state(), "running");
+      await vip.does("stop");
+      assert.equal(sh("ip -4 route show 192.0.2.0/24"), before);
+    });
+
+  test("an address on an interface that was renamed keeps running, and a stop removes it", async (t) => {
+    reset();
+    const vip = newHost(t)("a", "192.0.2.10/24", "false");
+    await vip.does("start");
+    sh("ip link set eth0 down; ip link set eth0 name lan0; ip link set lan0 up");
+    try {
+      assert.equal(await vip.state(), "running");
+      await vip.does("stop");
+      assert.doesNotMatch(sh("ip address"), /192.0.2.10/);
+    } finally {
+      sh("ip link del lan0");
+    }
+  });
+
   for (const [name, ownAddress, prefix, inTwoProcesses] of [
     ["in one process", "192.0.2.1/24", 24, false],
     ["in two processes", "192.0.2.1/24", 24, true],

@@ -37,10 +37,15 @@ const keyOf = ({ destination, metric, typeOfService = 0 }: Route): string =>
   `${destination} ${metric} ${typeOfService}`;
 const withSource = ({ source: _, ...route }: Route, source?: string): Route => (source ? { ...route, source } : route);
 
-/** The routes whose source can be set: not link-local ones, nor those from router advertisements. */
+/**
+ * The routes whose source can be set: not link-local ones, nor those from router advertisements. Of several with one
+ * key, the kernel uses and replaces only the first.
+ */
 async function routesOf({ network, params }: Ctx, address: string): Promise<readonly Route[]> {
-  const routes = await network.routes(params.device, versionOf(address));
-  return routes.filter(
+  const first = new Map<string, Route>();
+  for (const route of await network.routes(params.device, versionOf(address)))
+    if (!first.has(keyOf(route))) first.set(keyOf(route), route);
+  return [...first.values()].filter(
     ({ destination, protocol }) => !/^(fe80:|ff)/.test(destination) && protocol !== PROTOCOL.routerAdvertisement,
   );
 }
@@ -145,7 +150,8 @@ async function restoreRoutes(ctx: Ctx, found: NetworkInterface, source: Address,
   // A kernel route gets the source that the kernel would give it, and any other the one that it had before.
   const sources = new Map(before.map((route) => [keyOf(route), route.source]));
   const restored = ours.map((route) => withSource(route, kernelSourceOf(route, found) ?? sources.get(keyOf(route))));
-  const failures = await network.replaceRoutes(found.name, restored);
+  // If the kernel has added the route again meanwhile, ours goes with the address.
+  const failures = (await network.replaceRoutes(found.name, restored)).filter(({ reason }) => !/EEXIST/.test(reason));
   if (failures.length === 0) return;
 
   // The former source address may be gone by now. Without a source, the kernel chooses one.

@@ -36,16 +36,32 @@ export async function candidates(ctx: Configured, addresses: readonly Address[])
   return holders.length > 0 ? holders : [...new Set(addresses.flatMap((address) => inSubnet(interfaces, address)))];
 }
 
+/** By resource: the index that the interface in `device` had last. */
+const indexes = new Map<string, number>();
+
+/** The interface in `device`, also under a new name if it still has one of the addresses. */
+async function followed(ctx: Configured, addresses: readonly Address[]): Promise<readonly NetworkInterface[]> {
+  const [found] = await candidates(ctx, addresses);
+  if (found !== undefined) {
+    indexes.set(ctx.resource, found.index);
+    return [found];
+  }
+
+  const isRenamed = (one: NetworkInterface) =>
+    one.index === indexes.get(ctx.resource) && presentOf(one, addresses).length > 0;
+  return (await ctx.network.find(textsOf(addresses))).filter(isRenamed);
+}
+
 /**
- * Like `candidates`, but falls back on the interface that was found last: a network manager may remove a subnet while
- * its link has no carrier.
+ * Like `candidates`, but falls back on the interface that was found last: it may have been renamed, and a network
+ * manager may remove a subnet while its link has no carrier.
  */
 export async function interfacesOf(
   ctx: Configured,
   addresses: readonly Address[],
 ): Promise<readonly NetworkInterface[]> {
   const { params, state } = ctx;
-  if (params.device !== undefined) return await candidates(ctx, addresses);
+  if (params.device !== undefined) return await followed(ctx, addresses);
 
   const [all, remembered = ""] = await Promise.all([candidates(ctx, addresses), state.get(STATE_KEY)]);
   const entryOf = (device: string): string => [device, ...textsOf(addresses)].join(" ");

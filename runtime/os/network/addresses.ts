@@ -86,6 +86,9 @@ function describeNew({ index }: Link, { address, prefix }: NewAddress): Buffer {
 
 /** An address that the interface has already is changed only in whether it is deprecated. */
 export function addAddresses(link: Link, addresses: readonly NewAddress[]): void {
+  // Otherwise a DHCP client that renews the node's own address would take these with it.
+  if (addresses.some(({ address, prefix }) => familyOf(address) === AF_INET && prefix < 32)) keepSecondaries(link);
+
   const present = new Map(readAddresses(link.index).map((one) => [one.address, one]));
   for (const wanted of addresses) {
     const { address, isDeprecated = false } = wanted;
