@@ -97,6 +97,7 @@ export class NodeHost {
     serveAll(this.rpc, {
       ...deps,
       readPowers: () => powers.read(),
+      prepareMove: () => this.#demand.prepare(this.cib, runClock.nowMs()),
       nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
       isEstablished: () => this.standing?.established === true,
@@ -456,7 +457,7 @@ export class NodeHost {
         break;
       case "late":
         // A peer's heartbeats are late, so idle agents are started in case it fails.
-        void this.#deps.plugins.expectResources();
+        void this.#demand.prepare(this.cib, runClock.nowMs());
         // Or they go to a copy of this machine, which has taken its address. A member takes it back, and a copy is none.
         if ((this.standing?.view.members.length ?? 0) > 1) announceAddresses(message.addresses);
         break;

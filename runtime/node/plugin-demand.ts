@@ -4,11 +4,17 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
+import { agentOf, readParameters } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
+import { isVirtualIpPlugin, virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import { CARRIER_PREFIX } from "../model/records/carrier.ts";
+import { momentNow } from "../os/time-zone.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
+import { KEEP_MS } from "../plugin-host/sandbox/idle-exit.ts";
 import { transientPairs } from "../services/attributes/edits.ts";
+import { identityOf } from "../services/start-records/records.ts";
 
 /** Caches `signsOf` by the element of a node's transient attributes, which few changes replace. */
 const knownSigns = new WeakMap<Element, string>();
@@ -28,13 +34,34 @@ function signsOf(cib: Element, state: Element): string {
   return signs;
 }
 
+type Plugins = Pick<PluginHost, "keepReady" | "expectResources" | "preflight">;
+
 export class PluginDemand {
-  readonly #plugins: Pick<PluginHost, "keepReady" | "expectResources">;
+  readonly #plugins: Plugins;
+  #warmedMs = Number.NEGATIVE_INFINITY;
   #resources: Element | undefined;
   #signs: readonly unknown[] = [];
 
-  constructor(plugins: Pick<PluginHost, "keepReady" | "expectResources">) {
+  constructor(plugins: Plugins) {
     this.#plugins = plugins;
+  }
+
+  /**
+   * Prepares a move that has not begun yet. Starts the idle agents, and runs the preflight of one virtual IP only to
+   * warm its agent: the first call of a process takes several times as long as the next, and clients wait for it.
+   */
+  async prepare(cib: Element, nowMs: number): Promise<void> {
+    const isWarm = nowMs - this.#warmedMs < KEEP_MS;
+    if (!isWarm) this.#warmedMs = nowMs;
+    await this.#plugins.expectResources();
+    if (isWarm) return;
+
+    const configuration = configurationAt(cib, momentNow());
+    const address = virtualIpsOf(configuration).find(({ config }) => isVirtualIpPlugin(config, configuration));
+    if (address === undefined) return;
+
+    const parameters = Object.fromEntries(readParameters(address, configuration.input));
+    await this.#plugins.preflight({ resource: identityOf(address.id, agentOf(address)), parameters, meta: {} });
   }
 
   /** Call after each change of the CIB or the view. Returns whether the resources are new. */

@@ -37,6 +37,7 @@ export interface RpcServiceDeps {
   readonly isEstablished: () => boolean;
   readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly MachineResult[]>;
   readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
+  readonly prepareMove: () => Promise<void>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
   readonly requestAgent: (request: AgentRequest) => Promise<RequestOutcome>;
 }
@@ -66,7 +67,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   const machine = thisMachine();
   rpc.serve("powers", async () => powersMessage(machine, await deps.readPowers()));
   rpc.serve("serviceCheck", async (query) => (await import("./service-check.ts")).checkFromHere(cib(), query));
-  rpc.serve("wake", () => plugins.expectResources().then(() => ({})));
+  rpc.serve("wake", () => deps.prepareMove().then(() => ({})));
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
 
   // "account" collects this node's part of `systole report`. That is expensive, so concurrent requests share one.
