@@ -240,7 +240,15 @@ async function checkMonitor(context: ScenarioContext, identifier: Identifier): P
   if ((await monitorNamed(unrelated)) === "stopped")
     for (const name of identifier.valid(shorterNames)) {
       recordEvidence();
-      if ((await monitorNamed(name)) === "running") throw confusion(agent, name, text);
+      if ((await monitorNamed(name)) !== "running") continue;
+
+      // The world may have something with that name, such as the node's own address.
+      const isOfWorld = await withoutEvidence(async () => {
+        await agent.call("stop");
+        return (await monitorNamed(name)) === "running";
+      });
+      if (isOfWorld) return;
+      throw confusion(agent, name, text);
     }
 }
 
