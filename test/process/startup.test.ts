@@ -99,7 +99,7 @@ const BUDGETS = [
   { program: "systole", words: ["--version"], code: 0, kilobytes: 130 },
   { program: "systole", words: ["status"], code: 0, kilobytes: 650 },
   { program: "systole", words: ["completion", "bash", "--", "systole res"], code: 0, kilobytes: 140 },
-  { program: "systole", words: ["completion", "bash", "--", "systole resource stop "], code: 0, kilobytes: 600 },
+  { program: "systole", words: ["completion", "bash", "--", "systole resource stop "], code: 0, kilobytes: 580 },
   { program: "pacemaker-tools", words: ["crm_mon", "-1"], code: 102, kilobytes: 1_400 },
 ] as const;
 

@@ -53,7 +53,7 @@ test("every kind and every nested object is checked", () => {
     ["resource-agent", { actions: { wipe: { warn: "!" } } }, "actions.wipe.warn actions.wipe.warning"],
     ["fence-device", { switchTime: "9s" }, "switchTime traits.switchTime"],
     ["alert", { permission: {} }, "permission permissions"],
-    ["arbiter", { permissions: { network: [] } }, "permissions.network permissions.net"],
+    ["arbiter", { permissions: { nett: [] } }, "permissions.nett permissions.net"],
     ["transport", { provides: { view: true } }, "provides.view provides.views"],
   ] as const)
     assert.deepEqual(found(kind, spec), [expected]);

@@ -19,6 +19,7 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^client\/upgrade\/changed-defaults\.ts$/, "warns of what this release changes in them"],
   [/^standalone\/fence-agent\/adapters\//, "export a device under the name of a foreign agent"],
   [/^(client\/drill\/endpoints|protocol\/peer\/service-check)\.ts$/, "protocols and server processes, under any agent"],
+  [/^os\/network\/links\.ts$/, "the kernel's kinds of interface"],
   [/^testing\/devices\//, "mocks of the hardware"],
   [/^packaging\//, "names of system packages and of those mocks"],
 ];
