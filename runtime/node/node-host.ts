@@ -14,6 +14,7 @@ import { logFailedRequest, stackOf } from "../os/log.ts";
 import { announceAddresses } from "../os/neighbours.ts";
 import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
+import { expectBurst } from "../os/processes/own-memory.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
@@ -460,6 +461,7 @@ export class NodeHost {
         void this.#demand.prepare(this.cib, runClock.nowMs());
         // Or they go to a copy of this machine, which has taken its address. A member takes it back, and a copy is none.
         if ((this.standing?.view.members.length ?? 0) > 1) announceAddresses(message.addresses);
+        expectBurst();
         break;
       case "hung":
         this.#recorder.note(

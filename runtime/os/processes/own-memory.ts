@@ -3,6 +3,7 @@
 // Half of the process is pages of the Node.js executable. Unmapping them would free nothing, since they are page cache.
 
 import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { releaseFreeMemory } from "../native.ts";
 import { alignedDelayMs } from "../timers.ts";
 import { createFlagPolicy, type V8Flags, type Workload } from "./v8-flags.ts";
@@ -13,6 +14,9 @@ import { createFlagPolicy, type V8Flags, type Workload } from "./v8-flags.ts";
  */
 const TUNED_NODE = "24.";
 const SAMPLE_INTERVAL_MS = 1_000;
+const FAST_HEAP: V8Flags = { "optimize-for-size": false };
+/** How long the heap favours speed for a failover. A flapping link causes at most one collection in this time. */
+const BURST_MS = 30_000;
 
 const RELEASE_INTERVAL_MS = 15_000;
 /**
@@ -29,19 +33,42 @@ export function followWorkload(read: () => Workload): void {
   readWorkload = read;
 }
 
+/** The flags that are set. Undefined unless they follow the load. */
+let current: V8Flags | undefined;
+let burstEndMs = 0;
+
+function setFlags(flags: V8Flags): void {
+  for (const [name, isOn] of Object.entries(flags))
+    if (isOn !== current?.[name]) setFlagsFromString(isOn ? `--${name}` : `--no-${name}`);
+  current = { ...current, ...flags };
+}
+
 function followLoad(): void {
   const policy = createFlagPolicy();
 
-  const adjust = (before: V8Flags): void => {
+  const adjust = (): void => {
     const { user, system } = process.cpuUsage();
-    const flags = policy({ uptimeMs: performance.now(), cpuMs: (user + system) / 1_000, ...readWorkload() });
+    const uptimeMs = performance.now();
+    const flags = policy({ uptimeMs, cpuMs: (user + system) / 1_000, ...readWorkload() });
 
-    for (const [name, isOn] of Object.entries(flags))
-      if (isOn !== before[name]) setFlagsFromString(isOn ? `--${name}` : `--no-${name}`);
-    setTimeout(adjust, alignedDelayMs(SAMPLE_INTERVAL_MS), flags).unref();
+    setFlags({ ...flags, ...(uptimeMs < burstEndMs && FAST_HEAP) });
+    setTimeout(adjust, alignedDelayMs(SAMPLE_INTERVAL_MS)).unref();
   };
 
-  adjust({});
+  adjust();
+}
+
+/**
+ * Collects garbage before a failover, and lets the heap grow for it. A small heap would be collected in its middle, by
+ * threads that take the cores from the sandboxes. With a large configuration, the pause would be too long.
+ */
+export function expectBurst(): void {
+  if (current?.["optimize-for-size"] !== true || readWorkload().hasLargeWork) return;
+
+  burstEndMs = performance.now() + BURST_MS;
+  setFlags({ ...FAST_HEAP, "expose-gc": true });
+  runInNewContext("gc()");
+  setFlags({ "expose-gc": false });
 }
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */
