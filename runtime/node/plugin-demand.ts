@@ -12,7 +12,7 @@ import { CARRIER_PREFIX } from "../model/records/carrier.ts";
 import { momentNow } from "../os/time-zone.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
-import { KEEP_MS } from "../plugin-host/sandbox/idle-exit.ts";
+import { KEEP_MS } from "../plugin-host/mod.ts";
 import { transientPairs } from "../services/attributes/edits.ts";
 import { identityOf } from "../services/start-records/records.ts";
 

@@ -6,5 +6,6 @@ export { reserveSocket } from "./capabilities/network/reserved-sockets.ts";
 export { createPluginHost } from "./host.ts";
 export { outcomeOf } from "./outcome.ts";
 export { prepareControlGroups } from "./sandbox/cgroup.ts";
+export { KEEP_MS } from "./sandbox/idle-exit.ts";
 export { openPluginPool } from "./sandbox/plugin-pool.ts";
 export { findDeno } from "./sandbox/program.ts";
