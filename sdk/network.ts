@@ -106,8 +106,8 @@ export interface Network {
    */
   announce(device: string, addresses: readonly string[]): Promise<void>;
   /**
-   * Asks whether other hosts have the addresses, and waits 50 ms for answers. It changes no neighbour's cache. Needs
-   * `"probe ADDRESS on DEVICE"`.
+   * Asks whether other hosts have the addresses, and waits 50 ms for answers. An answer for an IPv6 address also
+   * announces that host to the neighbours. Needs `"probe ADDRESS on DEVICE"`.
    */
   probe(device: string, addresses: readonly string[]): Promise<readonly AddressOwner[]>;
   /** The routes through the interface. Rejects if it has more than 10,000. Needs `"read DEVICE"`. */

@@ -50,5 +50,7 @@ export async function keepReachable(ctx: Ctx, addresses: readonly Address[], may
     isProbeDue ? duplicateWarning(ctx, addresses) : undefined,
     left > 1 && schedule.recheck(REPEAT_INTERVAL_MS),
   ]);
+  // The other host's answer for an IPv6 address has drawn the neighbours to it.
+  if (mayAnnounce && ofDuplicate !== undefined) await announce(ctx, addresses);
   return ofDuplicate ?? ofAnnouncement;
 }

@@ -61,7 +61,7 @@ export function announcement(link: Link, address: string): Frame {
   return discovery(link, bytes, bytesOf("ff02::1"), NEIGHBOUR.advertisement, flags, bytes, ...option, link.hardware);
 }
 
-/** Asks who has the address. Its sender is unspecified, so that no cache changes. */
+/** Asks who has the address. Its sender is unspecified, so that the question changes no cache. */
 export function probe(link: Link, address: string): Frame {
   const bytes = bytesOf(address);
   const nobody = Buffer.alloc(bytes.length);
