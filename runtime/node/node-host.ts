@@ -98,7 +98,7 @@ export class NodeHost {
     serveAll(this.rpc, {
       ...deps,
       readPowers: () => powers.read(),
-      prepareMove: () => this.#demand.prepare(this.cib, runClock.nowMs()),
+      prepareMove: () => this.#prepareMove(),
       nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
       isEstablished: () => this.standing?.established === true,
@@ -115,7 +115,7 @@ export class NodeHost {
       isCoordinator: () => this.standing?.primary === true && this.standing.coordinator === deps.self,
       change: (request) => this.change(request),
     });
-    this.#demand = new PluginDemand(deps.plugins);
+    this.#demand = new PluginDemand(deps.plugins, { id: self, name: this.#recorder.nameOf(self) });
     this.events.listen({ changed: () => this.#notify((listener) => listener.changed?.()) });
     this.#housekeeping = new Housekeeping({ self, machine, planner, timers: realTimers, onBug });
 
@@ -359,6 +359,10 @@ export class NodeHost {
     this.events.changed();
   }
 
+  async #prepareMove(): Promise<void> {
+    await Promise.all([this.#demand.prepare(this.cib, runClock.nowMs()), expectBurst()]);
+  }
+
   #keepPluginsReady(): void {
     if (this.#demand.changed(this.cib, this.standing)) this.#unfencing.check();
   }
@@ -417,7 +421,7 @@ export class NodeHost {
   }
 
   async #respond(request: Extract<NodeEffect, { type: "plan" | "wake-agents" }>): Promise<NodeInput> {
-    if (request.type === "wake-agents") return await wakeAgents(this.rpc, request.node, this.standing?.view);
+    if (request.type === "wake-agents") return await wakeAgents(this.rpc, request, this.standing?.view);
 
     const { id, cib, nowEpochSeconds } = request;
     return { type: "planned", id, plan: await this.#deps.planner.plan(cib, nowEpochSeconds) };
@@ -458,10 +462,9 @@ export class NodeHost {
         break;
       case "late":
         // A peer's heartbeats are late, so idle agents are started in case it fails.
-        void this.#demand.prepare(this.cib, runClock.nowMs());
+        void this.#prepareMove();
         // Or they go to a copy of this machine, which has taken its address. A member takes it back, and a copy is none.
         if ((this.standing?.view.members.length ?? 0) > 1) announceAddresses(message.addresses);
-        expectBurst();
         break;
       case "hung":
         this.#recorder.note(

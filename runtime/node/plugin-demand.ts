@@ -3,18 +3,20 @@
 // (carriers.ts).
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
-import { agentOf, readParameters } from "../model/cib/resources.ts";
-import { nodeStates } from "../model/cib/status-section.ts";
+import { agentOf, type ConfiguredResource } from "../model/cib/resources.ts";
+import { nodeState, nodeStates } from "../model/cib/status-section.ts";
 import { isVirtualIpPlugin, virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import { CARRIER_PREFIX } from "../model/records/carrier.ts";
+import { discoverableOn, identityOf, pausedOn, presencesIn } from "../model/records/preflight/targets.ts";
+import { definitionOn } from "../model/records/preflight.ts";
 import { momentNow } from "../os/time-zone.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { KEEP_MS } from "../plugin-host/mod.ts";
 import { transientPairs } from "../services/attributes/edits.ts";
-import { identityOf } from "../services/start-records/records.ts";
 
 /** Caches `signsOf` by the element of a node's transient attributes, which few changes replace. */
 const knownSigns = new WeakMap<Element, string>();
@@ -34,34 +36,62 @@ function signsOf(cib: Element, state: Element): string {
   return signs;
 }
 
-type Plugins = Pick<PluginHost, "keepReady" | "expectResources" | "preflight">;
+type Plugins = Pick<PluginHost, "keepReady" | "expectResources" | "preflight" | "findStray">;
+
+interface Self {
+  readonly id: NodeId;
+  readonly name: string;
+}
 
 export class PluginDemand {
   readonly #plugins: Plugins;
+  readonly #self: Self;
   #warmedMs = Number.NEGATIVE_INFINITY;
   #resources: Element | undefined;
   #signs: readonly unknown[] = [];
 
-  constructor(plugins: Plugins) {
+  constructor(plugins: Plugins, self: Self) {
     this.#plugins = plugins;
+    this.#self = self;
   }
 
-  /**
-   * Prepares a move that has not begun yet. Starts the idle agents, and runs the preflight of one virtual IP only to
-   * warm its agent: the first call of a process takes several times as long as the next, and clients wait for it.
-   */
+  /** Prepares a move that has not begun yet: starts the idle agents, and warms those for which clients wait. */
   async prepare(cib: Element, nowMs: number): Promise<void> {
     const isWarm = nowMs - this.#warmedMs < KEEP_MS;
     if (!isWarm) this.#warmedMs = nowMs;
     await this.#plugins.expectResources();
-    if (isWarm) return;
+    if (!isWarm) await this.#warm(cib);
+  }
 
-    const configuration = configurationAt(cib, momentNow());
-    const address = virtualIpsOf(configuration).find(({ config }) => isVirtualIpPlugin(config, configuration));
+  /**
+   * The first call of a process takes several times as long as the next. So one virtual IP gets its preflight, and the
+   * rest of its group a stray check: their preflights may run the service's program, beside the start that follows.
+   */
+  async #warm(cib: Element): Promise<void> {
+    const { id, name } = this.#self;
+    const moment = momentNow();
+    const configuration = configurationAt(cib, moment);
+    const addresses = virtualIpsOf(configuration).filter(({ config }) => isVirtualIpPlugin(config, configuration));
+    if (addresses.length === 0) return;
+
+    const presences = presencesIn(nodeState(cib, `${id}`));
+    const [isDiscoverable, isPaused] = [discoverableOn(cib, name, moment), pausedOn(cib, name, moment)];
+    const mayArrive = (resource: ConfiguredResource): boolean =>
+      (presences.get(resource.id) ?? "stopped") === "stopped" && isDiscoverable(resource) && !isPaused(resource);
+    const callOf = (resource: ConfiguredResource) => {
+      const definition = definitionOn(cib, resource, name, moment);
+      return { resource: identityOf(definition), parameters: Object.fromEntries(definition.parameters), meta: {} };
+    };
+
+    const address = addresses.find(mayArrive);
     if (address === undefined) return;
 
-    const parameters = Object.fromEntries(readParameters(address, configuration.input));
-    await this.#plugins.preflight({ resource: identityOf(address.id, agentOf(address)), parameters, meta: {} });
+    const others = (address.parent?.children ?? []).filter((one) => agentOf(one) !== agentOf(address));
+    const byAgent = new Map(others.filter(mayArrive).map((one) => [agentOf(one), callOf(one)]));
+    await Promise.all([
+      this.#plugins.preflight(callOf(address)),
+      ...[...byAgent.values()].map((call) => this.#plugins.findStray({ ...call, scope: "light" })),
+    ]);
   }
 
   /** Call after each change of the CIB or the view. Returns whether the resources are new. */

@@ -99,10 +99,12 @@ export interface PlanResponse {
   readonly plan: Plan | undefined;
 }
 
-/** Wakes the idle agents of a member, because resources are about to move there. */
+/** Wakes the idle agents of a member, because resources are about to move to it or from it. */
 export interface WakeAgents {
   readonly type: "wake-agents";
   readonly node: NodeId;
+  /** The resources still serve their clients. */
+  readonly isPlanned: boolean;
 }
 
 /** The response to `WakeAgents`. It always comes, at the latest after a short timeout. */

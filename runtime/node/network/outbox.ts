@@ -16,6 +16,8 @@ const HUGE_BYTES = 1024 * 1024;
 /** Under load, these types wait BATCH_DELAY_MS for more of their kind. Any other message flushes them at once. */
 const BATCHED: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result", "operation-noted"]);
 const BATCH_DELAY_MS = 25;
+/** Otherwise the first of these in a turn leaves at once: a move waits for it, and the rest of the turn takes long. */
+const URGENT: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result"]);
 
 export interface OutboxOptions {
   readonly codec: MessageCodec;
@@ -32,6 +34,7 @@ export class Outbox {
   readonly #packed = new Map<Uint8Array, Uint8Array>();
   #isDue = false;
   #hasHuge = false;
+  #hasHurried = false;
   #cancelDelay: (() => void) | undefined;
 
   constructor(options: OutboxOptions) {
@@ -44,11 +47,23 @@ export class Outbox {
       this.#cancelDelay ??= timers.after(BATCH_DELAY_MS, () => this.flush());
     else if (!this.#isDue) {
       this.#isDue = true;
-      timers.soon(() => (this.#hasHuge ? timers.soon(() => this.flush()) : this.flush()));
+      timers.soon(() => this.#endTurn());
     }
     const bytes = this.#options.codec.encode(message);
     this.#hasHuge ||= bytes.length > HUGE_BYTES;
     append(this.#waiting, to, bytes);
+
+    const isUrgent = URGENT.has(message.type) && !machine.isCrowded;
+    if (isUrgent && !this.#hasHurried && !this.#hasHuge) {
+      this.flush();
+      this.#hasHurried = true;
+    }
+  }
+
+  #endTurn(): void {
+    this.#hasHurried = false;
+    if (this.#hasHuge) this.#options.timers.soon(() => this.flush());
+    else this.flush();
   }
 
   /** Call before anything that must follow the queued messages. */

@@ -2,6 +2,7 @@
 //
 // Half of the process is pages of the Node.js executable. Unmapping them would free nothing, since they are page cache.
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { releaseFreeMemory } from "../native.ts";
@@ -59,10 +60,12 @@ function followLoad(): void {
 }
 
 /**
- * Collects garbage before a failover, and lets the heap grow for it. A small heap would be collected in its middle, by
- * threads that take the cores from the sandboxes. With a large configuration, the pause would be too long.
+ * Collects garbage before a failover or move, and lets the heap grow for it. A small heap would be collected in its
+ * middle, by threads that take the cores from the sandboxes. With a large configuration, the pause would be too long.
  */
-export function expectBurst(): void {
+export async function expectBurst(): Promise<void> {
+  // The caller's messages leave first, and its sandboxes start, so that they work during the pause.
+  await nextTurn();
   if (current?.["optimize-for-size"] !== true || readWorkload().hasLargeWork) return;
 
   burstEndMs = performance.now() + BURST_MS;

@@ -30,12 +30,13 @@ export class MoveTargets {
 
     // A move is planned work if a change of the configuration or a shutdown has caused it.
     const isPlanned = (before !== undefined && before !== this.#configuration) || has("do_shutdown");
-    for (const name of new Set(moves.map(({ to }) => to))) {
+    // The source of a planned move collects its garbage when asked, and so not during the stop.
+    for (const name of new Set(moves.flatMap(({ from, to }) => (isPlanned ? [to, from] : [to])))) {
       const node = nodeNamed(context.config, name)?.id;
       if (node === undefined || context.nowMs < (this.#askedMs.get(node) ?? -Infinity) + WAKE_INTERVAL_MS) continue;
 
       this.#askedMs.set(node, context.nowMs);
-      context.emit({ type: "wake-agents", node });
+      context.emit({ type: "wake-agents", node, isPlanned });
       for (const { resource, to } of moves) if (isPlanned && to === name) this.#awaited.set(resource, node);
     }
   }

@@ -9,9 +9,9 @@ const view = { id: { number: 1, proposer: 2 }, members: [member], departures: []
 
 test("a node that has left is not asked, and a silent one is given up", async (t) => {
   const call = t.mock.fn(() => new Promise<undefined>(() => undefined));
-  await wakeAgents({ call }, 3, view);
+  await wakeAgents({ call }, { node: 3 }, view);
   assert.equal(call.mock.callCount(), 0);
 
-  assert.deepEqual(await wakeAgents({ call }, 2, view), { type: "agents-woken", node: 2 });
+  assert.deepEqual(await wakeAgents({ call }, { node: 2 }, view), { type: "agents-woken", node: 2 });
   assert.equal(call.mock.callCount(), 1);
 });

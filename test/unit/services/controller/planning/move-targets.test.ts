@@ -24,10 +24,10 @@ function askedNodes({ effects }: Harness): number[] {
   return effects.flatMap((effect) => (effect.type === "wake-agents" ? effect.node : []));
 }
 
-test("only the target is woken, and only the stop of the move waits for it", () => {
+test("only target and source are woken, and only the stop of the move waits for the target", () => {
   const harness = change(idle(), [...MOVE, resource(3, "stop", "c", 3)]);
-  harness.give({ type: "agents-woken", node: 1 });
-  assert.deepEqual([askedNodes(harness), harness.operations], [[2], ["n3 stop c"]]);
+  harness.give({ type: "agents-woken", node: 3 });
+  assert.deepEqual([askedNodes(harness), harness.operations], [[2, 3], ["n3 stop c"]]);
 
   harness.give({ type: "agents-woken", node: 2 });
   assert.deepEqual(harness.operations, ["n3 stop c", "n3 stop a"]);
@@ -35,23 +35,23 @@ test("only the target is woken, and only the stop of the move waits for it", () 
 
 test("new plans neither end nor prolong the wait, and a later move asks again", () => {
   const harness = change(change(idle(), MOVE), MOVE);
-  assert.deepEqual([askedNodes(harness), harness.operations], [[2], []]);
+  assert.deepEqual([askedNodes(harness), harness.operations], [[2, 3], []]);
 
   harness.give({ type: "agents-woken", node: 2 });
   harness.result(0);
   harness.result(1);
   harness.nowMs += WAKE_INTERVAL_MS;
-  assert.deepEqual(askedNodes(change(harness, MOVE)), [2, 2]);
+  assert.deepEqual(askedNodes(change(harness, MOVE)), [2, 3, 2, 3]);
 });
 
 test("a move for a shutdown waits for its target too", () => {
   const harness = idle();
   harness.plans.push([...MOVE, { id: 3, kind: "cluster", operation: "do_shutdown", nodeId: "3", after: [1] }]);
   harness.view([1, 2, 3]);
-  assert.deepEqual([askedNodes(harness), harness.operations], [[2], []]);
+  assert.deepEqual([askedNodes(harness), harness.operations], [[2, 3], []]);
 });
 
-test("after a failure, the target is woken during the stop", () => {
+test("after a failure, only the target is woken during the stop", () => {
   const harness = change(idle(), [resource(1, "start", "a", 3)]);
   harness.plans.push(MOVE);
   harness.result(0, 1);
