@@ -36,6 +36,7 @@ import { Inbox } from "./network/inbox.ts";
 import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
 import type { NetworkMessage } from "./network/worker-link.ts";
+import { NodeEnding } from "./node-ending.ts";
 import type { NodeEnd, NodeHostDeps } from "./node-host-deps.ts";
 import type { ObserverListener } from "./observers.ts";
 import { Housekeeping } from "./planner/housekeeping.ts";
@@ -66,20 +67,15 @@ export class NodeHost {
   readonly #requests = new Waiters<RequestOutcome>();
   readonly agents = new AgentLink((input) => this.#driver.input(input), this.#requests);
   readonly #suspends = new SuspendDetector();
+  readonly #ending: NodeEnding;
   #stopping = false;
-  #leaving = false;
-  /** The end that the node machine has asked for, while the exit waits for the peers. */
-  #requestedEnd: NodeEnd | undefined;
-  #exitTimer: NodeJS.Timeout | undefined;
-  #ended = false;
-  /** The exit code to use after a disk failure. */
-  #diskExit: number | undefined;
 
   constructor(deps: NodeHostDeps) {
     this.#deps = deps;
     const { machine, network, planner, self } = deps;
     const onBug = (error: unknown) => this.bug(error);
     this.#recorder = new NodeEvents(deps, this.events);
+    this.#ending = new NodeEnding(deps.longestLeaveMs, (end) => this.#halt(end));
 
     const submit: OutboxOptions["submit"] = (messages) => network.post({ type: "submit", messages });
     const codec = createMessageCodec();
@@ -235,7 +231,7 @@ export class NodeHost {
 
   /** Ends without telling the peers. For a node that no peer has admitted. */
   abandon(end: NodeEnd): void {
-    this.#end(end);
+    this.#ending.now(end);
   }
 
   /** Resolves when the arbiter has been asked again. Its call has a timeout. */
@@ -331,7 +327,8 @@ export class NodeHost {
         this.#leave();
         break;
       case "exit":
-        this.#exit(effect);
+        this.#outbox.flush();
+        this.#ending.request(effect);
         break;
       default:
         this.#passToObservers(effect);
@@ -373,7 +370,7 @@ export class NodeHost {
   }
 
   #leave(): void {
-    this.#leaving = true;
+    this.#ending.leaving();
     this.#outbox.flush();
     this.#deps.network.post({ type: "leave" });
   }
@@ -385,7 +382,7 @@ export class NodeHost {
   #saveFencingMemory({ memory }: Extract<NodeEffect, { type: "save-fencing-memory" }>): void {
     const text = this.#deps.fencingMemory.save(memory);
     const isNeeded = memory.registrations.length > 0 && (memory.ending ?? memory.cutOff) === undefined;
-    if (text !== undefined && isNeeded) this.#end({ code: EXIT.io, text, withServices: false });
+    if (text !== undefined && isNeeded) this.#ending.now({ code: EXIT.io, text, withServices: false });
   }
 
   #persist({ id, records }: Extract<NodeEffect, { type: "persist" }>): void {
@@ -398,7 +395,7 @@ export class NodeHost {
       (error: unknown) => {
         done();
         const code = systemCode(error) || "EIO";
-        if (error instanceof SystoleError) this.#diskExit = error.exitCode;
+        if (error instanceof SystoleError) this.#ending.diskFailed(error.exitCode);
         this.#driver.input({ type: "persist-failed", id, code, text: errorText(error) });
       },
     );
@@ -476,9 +473,7 @@ export class NodeHost {
         this.#deps.log.write(message.line.level, message.line.text, { plugin: message.line.plugin });
         break;
       case "gone":
-        this.#end(
-          this.#requestedEnd ?? { code: EXIT.ok, text: "This node has left the cluster.", withServices: false },
-        );
+        this.#ending.left();
         break;
     }
   }
@@ -496,7 +491,7 @@ export class NodeHost {
     const sleptMs = this.#suspends.sleptMs();
     if (sleptMs > 0) {
       const text = `This machine was suspended for ${Math.round(sleptMs)} ms, so the other nodes have replaced it. This node exits before it acts on stale data. Start it again.`;
-      this.#end({ code: EXIT.system, text, withServices: false });
+      this.#ending.now({ code: EXIT.system, text, withServices: false });
       return;
     }
     this.#driver.turn(epochMs());
@@ -505,32 +500,10 @@ export class NodeHost {
   /** An invariant is broken: the process exits, and the peers fence this node. */
   bug(error: unknown): void {
     const message = `${stackOf(error)} The node exits now, and its peers fence it. Please report this with the log.`;
-    this.#end({ code: EXIT.bug, text: message, withServices: false });
+    this.#ending.now({ code: EXIT.bug, text: message, withServices: false });
   }
 
-  /**
-   * Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence
-   * this node.
-   */
-  #exit({
-    code,
-    text,
-    withServices = false,
-    lingerMs = 0,
-    isRemoved = false,
-  }: Extract<NodeEffect, { type: "exit" }>): void {
-    this.#outbox.flush();
-    const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices, isRemoved };
-    this.#requestedEnd = end;
-    const waitMs = this.#leaving ? this.#deps.longestLeaveMs + LEAVE_MARGIN_MS : lingerMs;
-    if (waitMs > 0) this.#exitTimer ??= setTimeout(() => this.#end(end), waitMs);
-    else this.#end(end);
-  }
-
-  #end(end: NodeEnd): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    clearTimeout(this.#exitTimer);
+  #halt(end: NodeEnd): void {
     this.#driver.stop();
     this.#keepalive.stop();
     this.#powerMonitor.stop();
@@ -538,9 +511,3 @@ export class NodeHost {
     this.#deps.onEnd(end);
   }
 }
-
-/**
- * Extra time for a slow network thread to leave the view. The thread disarms the watchdog only then, so an earlier exit
- * would reset the machine.
- */
-const LEAVE_MARGIN_MS = 5_000;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 
-const MODULE = new URL("../../../../runtime/os/processes/own-memory.ts", import.meta.url);
+const MODULE = new URL("../../../runtime/os/processes/own-memory.ts", import.meta.url);
 
 /** The collections that two warnings in a row force. */
 function collections(release, hasLargeWork) {
