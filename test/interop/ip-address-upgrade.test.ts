@@ -5,16 +5,17 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { ANNOUNCE_AFTER_MS } from "../../runtime/node/address-announcer.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
 
-const skip = releaseMissing("ab93ead") || requires("namespaces", { arping: "iputils-arping", sysctl: "procps" });
+const skip =
+  releaseMissing("ab93ead") || requires("namespaces", { arping: "iputils-arping", nft: "nftables", sysctl: "procps" });
 
-const WRONG_HARDWARE = "02:00:00:00:99:99";
+const COUNTER = `add table arp heard; add chain arp heard in { type filter hook input priority 0; }
+  add rule arp heard in arp saddr ip 192.0.2.10 arp daddr ip 192.0.2.10 counter`;
 const PLUGIN = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "links", summary: "Reads the interfaces", parameters: Type.Object({}), permissions: { network: ["read *"] },
@@ -59,10 +60,11 @@ test("an address that 0.4.0 has started is monitored, stopped and announced afte
   await restart(n2, "systole stop --keep-services");
 
   await restart(n3, "systole stop", async () => {
-    // The repeats of earlier announcements must be over.
-    await sleep(2 * Math.max(...ANNOUNCE_AFTER_MS));
-    await cluster.sh("client", `ip neighbour replace 192.0.2.10 dev lan lladdr ${WRONG_HARDWARE} nud stale`);
+    await cluster.sh("client", `nft '${COUNTER}'`);
   });
-  await eventually(async () => !(await cluster.sh("client", "ip neighbour")).includes(WRONG_HARDWARE), "n2 announces");
+  // Of the announcements for the return of n2, the first was sent before the count began.
+  const announcements = async () =>
+    Number(/packets (\d+)/.exec(await cluster.sh("client", "nft list table arp heard"))?.[1]);
+  await eventually(async () => (await announcements()) >= ANNOUNCE_AFTER_MS.length, "n2 announces");
   assert.doesNotMatch(await addPlugin(), /"error"/);
 });

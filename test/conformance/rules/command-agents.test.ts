@@ -16,8 +16,8 @@ import {
 import { COMMAND_STYLES, type Ctx, casesFor, type Expectation, expectReport, PERMISSIONS } from "./styles.ts";
 
 /** `ctl`, `docker` and `podman` over named services, with the tools that find and kill processes. */
-function machine(): TruthfulService {
-  const running = new Set<string>();
+function machine(others: readonly string[] = []): TruthfulService {
+  const running = new Set(others);
   let isHung = false;
   const matching = (words: readonly string[]) =>
     [...running].filter((name) => (words.includes("-x") ? name === words.at(-1) : name.includes(words.at(-1) ?? "")));
@@ -167,6 +167,7 @@ const NAMES: Record<string, Case> = {
       return state(services.some((service) => service.name === name));
     },
   },
+  "finds a service with a shorter name, which the machine runs by itself": { setup: { world: () => machine(["we"]) } },
   "searches a list for a substring": {
     broken: "matches-whole-names",
     monitor: async ({ sh, name }) => state((await sh("ctl list")).stdout.includes(name)),
