@@ -1,6 +1,7 @@
 // UDP request-response client with retransmission, for drivers of binary protocols.
 
 import type { BaseContext, Udp, UdpSocket } from "./context.ts";
+import { shortestAddress } from "./standard/net/addresses.ts";
 
 /** A request over UDP, with retransmission. */
 export interface UdpRequest<Response> {
@@ -113,14 +114,6 @@ async function openRoutes(
  * Compares two IP addresses. IPv6 addresses have several spellings, and the zone of a link-local address is ignored.
  */
 function sameAddress(first: string, second: string): boolean {
-  if (first === second) return true;
-  const plain = (address: string): string => {
-    const bare = address.replace(/%.*$/, "");
-    return bare.includes(":") ? new URL(`http://[${bare}]/`).hostname : bare;
-  };
-  try {
-    return plain(first) === plain(second);
-  } catch {
-    return false;
-  }
+  const plain = (address: string): string => shortestAddress(address.replace(/%.*$/, ""));
+  return first === second || plain(first) === plain(second);
 }

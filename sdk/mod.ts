@@ -137,6 +137,7 @@ export {
   type Switchover,
   type UnknownState,
 } from "./resource-agent.ts";
+export { shortestAddress } from "./standard/net/addresses.ts";
 export type * from "./streams.ts";
 export * from "./system-calls.ts";
 export type { SystemdAccess, UnitCall } from "./systemd/access.ts";

@@ -1,6 +1,8 @@
 // `ctx.network`: the node's interfaces, addresses and routes. The node makes the system calls itself, and each call
 // covers a whole step, so that clients of a virtual IP wait for no program.
 
+import { digitsOf } from "./standard/net/addresses.ts";
+
 /** An IP address on an interface. */
 export interface AssignedAddress {
   /** IPv6 is in its shortest form. */
@@ -66,6 +68,8 @@ export interface Route {
 export interface RouteFailure {
   readonly route: Route;
   readonly reason: string;
+  /** The kernel's error, such as `EEXIST`, if the kernel has refused the route. */
+  readonly systemCode?: string;
 }
 
 /**
@@ -120,13 +124,7 @@ export interface Network {
 }
 
 function bitsOf(address: string): string {
-  const binary = (width: number, radix: number) => (group: string) =>
-    Number.parseInt(group, radix).toString(2).padStart(width, "0");
-  if (!address.includes(":")) return address.split(".").map(binary(8, 10)).join("");
-
-  const groupBits = (group: string) => (group.includes(".") ? bitsOf(group) : group && binary(16, 16)(group));
-  const [head = "", tail = ""] = address.split("::").map((part) => part.split(":").map(groupBits).join(""));
-  return head + tail.padStart(128 - head.length, "0");
+  return digitsOf(address).replace(/./g, (digit) => Number.parseInt(digit, 16).toString(2).padStart(4, "0"));
 }
 
 /**

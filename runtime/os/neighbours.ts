@@ -7,6 +7,7 @@ import { constants as fsConstants } from "node:fs";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AddressOwner } from "../../sdk/network.ts";
+import { shortestAddress } from "../../sdk/standard/net/addresses.ts";
 import { groupBy } from "../kernel/objects.ts";
 import { errorText } from "./errors.ts";
 import { readAddresses } from "./network/addresses.ts";
@@ -20,7 +21,6 @@ import {
   parseClaim,
   probe,
 } from "./network/frames.ts";
-import { shortest } from "./network/ip.ts";
 import { allLinks, KERNEL, type Link } from "./network/links.ts";
 import { checked, encodeNumber, unless } from "./network/netlink.ts";
 import { type Filter, systemCalls } from "./watch/descriptors.ts";
@@ -67,7 +67,7 @@ export function announce(link: Link, addresses: readonly string[]): void {
 /** Announces the addresses on each interface that has them. Returns the reason if that fails. */
 export function announcementProblem(addresses: readonly string[]): string | undefined {
   try {
-    const wanted = new Set(addresses.filter((address) => isIP(address) !== 0).map(shortest));
+    const wanted = new Set(addresses.filter((address) => isIP(address) !== 0).map(shortestAddress));
     for (const { address, index } of readAddresses()) {
       const link = wanted.has(address) ? KERNEL.linkAt(index) : undefined;
       if (link?.isRunning) announce(link, [address]);
@@ -130,7 +130,7 @@ async function ask(link: Link, etherType: number, frames: readonly Frame[]) {
 export async function findOwners(link: Link, addresses: readonly string[]): Promise<AddressOwner[]> {
   const frames = link.hasNeighbours ? addresses.map((address) => probe(link, address)) : [];
   const answers = [...groupBy(frames, ({ etherType }) => etherType)].map(([type, some]) => ask(link, type, some));
-  const wanted = new Set(addresses.map(shortest));
+  const wanted = new Set(addresses.map(shortestAddress));
   const claims = (await Promise.all(answers)).flat().filter(({ address }) => wanted.has(address));
 
   // A second interface of this machine in the same network answers too.

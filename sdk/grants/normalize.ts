@@ -3,6 +3,7 @@
 
 import { isIPv4, isIPv6 } from "node:net";
 import { posix } from "node:path";
+import { shortestAddress } from "../standard/net/addresses.ts";
 
 /** Stands for `*` in an expanded pattern. It is a private-use character, and is stripped from parameters. */
 export const ANY = "\uE000";
@@ -44,7 +45,7 @@ export function normalizeHost(written: string, inUrl = false): string {
   const bare = written.replace(/^\[+|\]+$/g, "").toLowerCase();
   const [address = "", zone] = bare.split("%", 2);
   if (isIPv6(address)) {
-    const short = new URL(`http://[${address}]`).hostname.slice(1, -1);
+    const short = shortestAddress(address);
     const [, high, low] = /^::ffff:([0-9a-f]+):([0-9a-f]+)$/.exec(short) ?? [];
     if (high !== undefined && low !== undefined) return toIPv4(Number.parseInt(high, 16), Number.parseInt(low, 16));
     return zone === undefined ? short : `${short}%${zone}`;

@@ -2,12 +2,13 @@
 
 import { AgentError } from "../errors.ts";
 import { type AssignedAddress, isInSubnet, type Network, type NetworkInterface, type Route } from "../network.ts";
+import { shortestAddress } from "../standard/net/addresses.ts";
 
 /** An interface of a fake world. A test may change it between calls. */
 export interface FakeInterface {
   isUp: boolean;
   hasCarrier: boolean;
-  /** With their prefix lengths, such as `192.0.2.1/24`. Write IPv6 in its shortest form. */
+  /** With their prefix lengths, such as `192.0.2.1/24`. */
   addresses: string[];
   /** Those of `addresses` that are deprecated. */
   deprecated: string[];
@@ -26,10 +27,10 @@ export function fakeInterface(given: Partial<FakeInterface>): FakeInterface {
 
 function subnetOf(written: string): Pick<AssignedAddress, "address" | "prefix"> {
   const [address = "", prefix = address.includes(":") ? 128 : 32] = written.split("/");
-  return { address, prefix: Number(prefix) };
+  return { address: shortestAddress(address), prefix: Number(prefix) };
 }
 
-const isSame = (address: string, written: string) => isInSubnet(address, { address: subnetOf(written).address });
+const isSame = (address: string, written: string) => shortestAddress(address) === subnetOf(written).address;
 const keyOf = ({ destination, metric, typeOfService = 0 }: Route) => `${destination} ${metric} ${typeOfService}`;
 
 function describe([name, fake]: [string, FakeInterface], at: number): NetworkInterface {
@@ -77,7 +78,8 @@ export function fakeInterfaces(interfaces: Map<string, FakeInterface>, guard: ()
     async remove(device, addresses) {
       await guard();
       const fake = interfaces.get(device);
-      if (fake) fake.addresses = fake.addresses.filter((one) => !addresses.some((address) => isSame(address, one)));
+      const isKept = (one: string) => !addresses.some((address) => isSame(address, one));
+      if (fake) [fake.addresses, fake.deprecated] = [fake.addresses.filter(isKept), fake.deprecated.filter(isKept)];
       return undefined;
     },
     announce: async (device, addresses) => announce(await existing(device), addresses),

@@ -52,6 +52,10 @@ inNamespaces("ctx.network", {}, () => {
     await assert.rejects(add("eth9", "192.0.2.10"), { systemCode: "ENODEV" });
     await assert.rejects(add("eth0", "192.0.2.010"), { code: "arguments" });
     await assert.rejects(add("eth0", "192.0.2.10", 33), { code: "arguments" });
+    const [failure] = await network.replaceRoutes("eth0", [
+      { destination: "10.9.0.0/16", metric: 0, source: "10.9.0.1" },
+    ]);
+    assert.equal(failure?.systemCode, "EINVAL");
 
     process.seteuid(65_534);
     t.after(() => process.seteuid(0));

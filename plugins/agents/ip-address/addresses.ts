@@ -1,6 +1,6 @@
 // Parses the parameter `address` of a virtual IP: `192.0.2.10/24 2001:db8::10`.
 
-import { AgentError, type AssignedAddress, type NetworkInterface } from "systole/sdk";
+import { AgentError, type AssignedAddress, type NetworkInterface, shortestAddress } from "systole/sdk";
 
 export interface Address {
   readonly address: string;
@@ -13,12 +13,6 @@ const ONE = `(${NUMBER}(\\.${NUMBER}){3}|(?!\\S*::\\S*::)[0-9A-Fa-f]{0,4}(:[0-9A
 
 /** One or more addresses, each with an optional prefix length. */
 export const ADDRESSES_PATTERN = `^\\s*${ONE}(\\s+${ONE})*\\s*$`;
-
-/** The spelling in which the node reports an address. */
-export function shortest(address: string): string {
-  const url = `http://[${address}]`;
-  return URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : address;
-}
 
 /** An address without a prefix length gets `prefix`, or else that of a single host. */
 export function readAddresses(written: string, prefix: number | undefined): readonly Address[] {
@@ -34,7 +28,7 @@ export function readAddresses(written: string, prefix: number | undefined): read
           "not-configured",
           `${address} cannot have the prefix length ${length}: it is 1 to ${longest}.`,
         );
-      return { address: shortest(address), prefix: length };
+      return { address: shortestAddress(address), prefix: length };
     });
 }
 

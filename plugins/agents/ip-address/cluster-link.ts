@@ -5,7 +5,8 @@
 // stopped. So an address counts as the node's own only if the cluster has a UDP socket on it. The node publishes such
 // an address in an attribute, because other nodes must not start it either.
 
-import { type Address, shortest, textsOf } from "./addresses.ts";
+import { shortestAddress } from "systole/sdk";
+import { type Address, textsOf } from "./addresses.ts";
 import type { Configured } from "./manifest.ts";
 
 /** The addresses known to be virtual IPs: added here, or checked already. */
@@ -50,7 +51,7 @@ export async function linkOfOtherNode(
   const warnings = others.map(async ({ name }) => {
     const own = (await attributes.get(`own-address-${resource}`, name).catch(() => undefined))
       ?.split(" ")
-      .map(shortest);
+      .map(shortestAddress);
     const link = addresses.find(({ address }) => own?.includes(address));
     return link && linkWarning(link, name);
   });

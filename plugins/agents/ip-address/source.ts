@@ -151,7 +151,9 @@ async function restoreRoutes(ctx: Ctx, found: NetworkInterface, source: Address,
   const sources = new Map(before.map((route) => [keyOf(route), route.source]));
   const restored = ours.map((route) => withSource(route, kernelSourceOf(route, found) ?? sources.get(keyOf(route))));
   // If the kernel has added the route again meanwhile, ours goes with the address.
-  const failures = (await network.replaceRoutes(found.name, restored)).filter(({ reason }) => !/EEXIST/.test(reason));
+  const failures = (await network.replaceRoutes(found.name, restored)).filter(
+    ({ systemCode }) => systemCode !== "EEXIST",
+  );
   if (failures.length === 0) return;
 
   // The former source address may be gone by now. Without a source, the kernel chooses one.

@@ -1,7 +1,7 @@
 // Checks whether a database listens where its clients connect. The agent's own queries do not show that, because they
 // connect locally.
 
-import type { BaseContext, Daemon, Run } from "systole/sdk";
+import { type BaseContext, type Daemon, type Run, shortestAddress } from "systole/sdk";
 import { identityText } from "./stored-process.ts";
 import { covers, readListeners } from "./workers.ts";
 
@@ -47,8 +47,7 @@ async function boundHosts({ daemon, remainingMs, run, state }: Ctx, server: Serv
 
 /** As `ss` prints it. */
 function hostOf(address: string): string {
-  const url = `http://[${address}]`;
-  return URL.canParse(url) ? new URL(url).hostname : address;
+  return address.includes(":") ? `[${shortestAddress(address)}]` : address;
 }
 
 /**

@@ -2,9 +2,10 @@
 // adds its addresses again, but a script does not. Source: systemd.network(5).
 
 import { readdir, readFile } from "node:fs/promises";
-import { BlockList, isIP } from "node:net";
+import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { basename, join } from "node:path";
+import { isInSubnet } from "../../../sdk/network.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Binding, bindingOn, isVirtualIpPlugin, virtualIpsOf } from "../../model/cib/virtual-ips.ts";
@@ -20,20 +21,17 @@ const KEEPING = /^(static|yes|true|on|1)$/;
 
 const textAt = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
 
-function isInSubnet(address: string, cidr: string | null): boolean {
+function isNear(address: string, cidr: string | null): boolean {
   const [network = "", prefix] = cidr?.split("/") ?? [];
-  if (isIP(address) === 0 || isIP(address) !== isIP(network)) return false;
-
-  const family = isIP(address) === 6 ? "ipv6" : "ipv4";
-  const subnet = new BlockList();
-  subnet.addSubnet(network, Number(prefix), family);
-  return subnet.check(address, family);
+  return (
+    prefix !== undefined && isIP(address) !== 0 && isInSubnet(address, { address: network, prefix: Number(prefix) })
+  );
 }
 
 function devicesOf({ addresses, device }: Binding): string[] {
   if (device !== undefined) return [device];
   return Object.entries(networkInterfaces()).flatMap(([name, own = []]) =>
-    own.some(({ cidr }) => addresses.some((address) => isInSubnet(address, cidr))) ? [name] : [],
+    own.some(({ cidr }) => addresses.some((address) => isNear(address, cidr))) ? [name] : [],
   );
 }
 

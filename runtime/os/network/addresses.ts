@@ -3,7 +3,8 @@
 // Sources: rtnetlink(7), linux/if_addr.h, linux/neighbour.h.
 
 import type { AssignedAddress, NewAddress } from "../../../sdk/network.ts";
-import { AF_INET, AF_INET6, addressOf, bytesOf, familyOf, shortest } from "./ip.ts";
+import { shortestAddress } from "../../../sdk/standard/net/addresses.ts";
+import { AF_INET, AF_INET6, addressOf, bytesOf, familyOf } from "./ip.ts";
 import { keepSecondaries, type Link } from "./links.ts";
 import {
   attribute,
@@ -60,7 +61,7 @@ export function readAddresses(index = 0): KernelAddress[] {
 
 /** The entries of these addresses on the interface. One address may have several, with different prefix lengths. */
 export function addressesAmong({ index }: Link, addresses: readonly string[]): KernelAddress[] {
-  const wanted = new Set(addresses.map(shortest));
+  const wanted = new Set(addresses.map(shortestAddress));
   return readAddresses(index).filter(({ address }) => wanted.has(address));
 }
 
@@ -92,7 +93,7 @@ export function addAddresses(link: Link, addresses: readonly NewAddress[]): void
   const present = new Map(readAddresses(link.index).map((one) => [one.address, one]));
   for (const wanted of addresses) {
     const { address, isDeprecated = false } = wanted;
-    const found = present.get(shortest(address));
+    const found = present.get(shortestAddress(address));
     if (found?.isDeprecated !== isDeprecated)
       writeAddress(found?.body ?? describeNew(link, wanted), isDeprecated ? 0 : FOREVER, FOREVER);
   }

@@ -4,10 +4,11 @@
 
 import { constants } from "node:os";
 import type { Route, RouteFailure } from "../../../sdk/network.ts";
+import { shortestAddress } from "../../../sdk/standard/net/addresses.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Steps } from "../../model/steps.ts";
 import { runInSlices } from "../concurrency.ts";
-import { AF_INET, AF_INET6, addressOf, bytesOf, familyOf, shortest } from "./ip.ts";
+import { AF_INET, AF_INET6, addressOf, bytesOf, familyOf } from "./ip.ts";
 import type { Link } from "./links.ts";
 import {
   attribute,
@@ -99,7 +100,7 @@ const DEFAULT_METRIC_6 = 1_024;
 function keyOf({ destination, metric, typeOfService = 0 }: Route): string {
   const [network = "", length] = destination.split("/");
   const effective = metric === 0 && familyOf(network) === AF_INET6 ? DEFAULT_METRIC_6 : metric;
-  return `${shortest(network)}/${Number(length)} ${effective} ${typeOfService}`;
+  return `${shortestAddress(network)}/${Number(length)} ${effective} ${typeOfService}`;
 }
 
 function replacement({ index }: Link, route: Route, before: ReadonlyMap<number, Buffer> = new Map()): Buffer {
@@ -161,11 +162,12 @@ export async function replaceRoutes(
     for (const route of routes) {
       signal.throwIfAborted();
       const before = first.get(keyOf(route));
-      const reason =
-        before !== undefined && before.index !== link.index
-          ? "another interface has a route with the same destination and metric"
-          : exchange(PROTOCOL.route, [replacement(link, route, before?.attributes)]).endings[0]?.message;
-      if (reason !== undefined) failures.push({ route, reason });
+      if (before !== undefined && before.index !== link.index)
+        failures.push({ route, reason: "another interface has a route with the same destination and metric" });
+      else {
+        const [error] = exchange(PROTOCOL.route, [replacement(link, route, before?.attributes)]).endings;
+        if (error !== undefined) failures.push({ route, reason: error.message, systemCode: error.code });
+      }
       yield;
     }
     return failures;

@@ -6,9 +6,9 @@
 import { isIP } from "node:net";
 import { constants } from "node:os";
 import { isInSubnet } from "../../../sdk/network.ts";
+import { shortestAddress } from "../../../sdk/standard/net/addresses.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { type KernelAddress, readAddresses } from "../network/addresses.ts";
-import { shortest } from "../network/ip.ts";
 import { allLinks, hasCarrier, type Link, type Topology } from "../network/links.ts";
 import { openRouteSocket, systemCalls, watchEdges } from "./descriptors.ts";
 import { type Cancel, source } from "./source.ts";
@@ -52,7 +52,7 @@ export function networkOf(links: readonly Link[], assigned: readonly KernelAddre
   return {
     addresses: entries.map(({ device, address }) => ({ device, address })),
     hasCarrier: (device) => names.has(device),
-    hasAddress: (address) => isValid(address) && addresses.has(shortest(address)),
+    hasAddress: (address) => isValid(address) && addresses.has(shortestAddress(address)),
     reaches: (address) => isValid(address) && subnets.some((subnet) => isInSubnet(address, subnet)),
   };
 }

@@ -6,7 +6,7 @@ import { EventEmitter } from "node:events";
 import type { Endpoint, UdpSocket } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { systemError, unavailable, unsupported } from "../errors.ts";
-import { familyOf, isIP } from "../net/addresses.ts";
+import { familyOf, isIP, shortestAddress } from "../net/addresses.ts";
 import { checkOptions, type OptionTable, refused } from "../options.ts";
 import { restrictToOwner } from "../ownership.ts";
 import { nextTick } from "./process.ts";
@@ -77,10 +77,9 @@ function failUnbound(done: Done | undefined): void {
   if (done !== undefined) throw systemError("EBADF", "The socket could not be bound.");
 }
 
-/** An IPv6 address has several spellings, and the system reports the shortest. */
-function shortest(address: string): string {
-  const url = `http://[${address}]`;
-  return URL.canParse(url) && !address.includes(".") ? new URL(url).hostname.slice(1, -1) : address;
+/** The system reports the shortest spelling, but keeps the dots of an IPv4-mapped address. */
+function asReported(address: string): string {
+  return address.includes(".") ? address : shortestAddress(address);
 }
 
 export class Socket extends EventEmitter {
@@ -156,7 +155,7 @@ export class Socket extends EventEmitter {
     const { done } = splitCallback(args);
     this.#enqueue(call, { syscall: "bind", ...local }, undefined, async () => {
       try {
-        const address = shortest(this.#ofFamily([local.address], "EINVAL"));
+        const address = asReported(this.#ofFamily([local.address], "EINVAL"));
         const socket = await call.context.udp.bind(local, (...datagram) => this.#received(call, ...datagram));
         this.#bound = { socket, address };
       } finally {
@@ -195,7 +194,7 @@ export class Socket extends EventEmitter {
     if (known !== undefined) return { address: known, port };
 
     const addresses = (await context.udp.resolve?.(host, port)) ?? [host];
-    const address = shortest(this.#ofFamily(addresses, isIP(host) === 0 ? "ENOTFOUND" : "EINVAL"));
+    const address = asReported(this.#ofFamily(addresses, isIP(host) === 0 ? "ENOTFOUND" : "EINVAL"));
     this.#destinations.set(key, address);
     return { address, port };
   }

@@ -93,3 +93,12 @@ test("it refuses an address that another node has reported as its own", async ()
     await assert.rejects(start(context()), { code: "not-configured" });
   }
 });
+
+test("the fake reports IPv6 in its shortest spelling, and forgets the mark of a removed address", async () => {
+  const { eth0, context } = site("fake");
+  const { network } = context();
+  await network.add("eth0", [{ address: "2001:DB8:0::10", prefix: 64, isDeprecated: true }]);
+  assert.equal((await network.read("eth0"))?.addresses[1]?.address, "2001:db8::10");
+  await network.remove("eth0", ["2001:db8::10"]);
+  assert.deepEqual([eth0.addresses, eth0.deprecated], [["192.0.2.1/24"], []]);
+});
