@@ -117,10 +117,10 @@ export interface Network {
   /** The routes through the interface. Rejects if it has more than 10,000. Needs `"read DEVICE"`. */
   routes(device: string, version: 4 | 6): Promise<readonly Route[]>;
   /**
-   * Adds or replaces routes through the interface, in their order, and resolves with those that failed. It replaces no
-   * route of another interface. Needs `"routes DEVICE"`.
+   * Adds or replaces routes through the interface, in their order, and then deletes those in `removed`. Resolves with
+   * those that failed. It changes no route of another interface. Needs `"routes DEVICE"`.
    */
-  replaceRoutes(device: string, routes: readonly Route[]): Promise<readonly RouteFailure[]>;
+  replaceRoutes(device: string, routes: readonly Route[], removed?: readonly Route[]): Promise<readonly RouteFailure[]>;
 }
 
 function bitsOf(address: string): string {

@@ -58,6 +58,7 @@ import { ChangeCheck } from "./change-check.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
+import { nodeAddressProblems } from "./node-addresses.ts";
 import type { Reporting } from "./observers/attach.ts";
 import { operatorHandlers, refuseWhenStopping } from "./operator-actions.ts";
 import { redactedFile } from "./redacted.ts";
@@ -297,6 +298,7 @@ async function findProblems(
   );
   return [
     ...foreignManagerProblems(configuration),
+    ...nodeAddressProblems(configuration, deps.config),
     ...unknownSecretProblems(configuration, deps.host.cib),
     ...(await deps.plugins.check(configuration, deps.config.transport.name, manifests, hasOlderNodes(deps))),
   ];

@@ -89,9 +89,10 @@ export function fakeInterfaces(interfaces: Map<string, FakeInterface>, guard: ()
         .map(([address, hardwareAddress]) => ({ address, hardwareAddress })),
     routes: async (device, version) =>
       (await existing(device)).routes.filter(({ destination }) => destination.includes(":") === (version === 6)),
-    async replaceRoutes(device, routes) {
+    async replaceRoutes(device, routes, removed = []) {
       const fake = await existing(device);
       for (const route of routes) fake.routes = [...fake.routes.filter((one) => keyOf(one) !== keyOf(route)), route];
+      fake.routes = fake.routes.filter((one) => !removed.some((route) => keyOf(one) === keyOf(route)));
       return [];
     },
   };

@@ -187,6 +187,33 @@ inNamespaces("ip-address and the node's routes", {}, () => {
     ]);
   });
 
+  for (const next of ["stop", "start", "monitor"])
+    test(`a source that is removed by hand leaves the node connected, and a ${next} restores its routes`, async (t) => {
+      reset();
+      const before = routes();
+      const vip = newHost(t)("a", "192.0.2.10/24");
+      await vip.does("start");
+      sh("ip address del 192.0.2.10/24 dev eth0");
+      assert.deepEqual(["198.51.100.1", "192.0.2.2"].map(sourceFor), ["192.0.2.1", "192.0.2.1"]);
+      assert.doesNotMatch(sh("ip route get 192.0.2.2"), /via/);
+
+      if (next === "start") assert.equal(await vip.state(PROBE), "stopped");
+      if (next === "start") await vip.does("start");
+      if (next === "monitor") sh("ip address add 192.0.2.10/24 dev eth0");
+      if (next !== "stop") assert.deepEqual([await vip.state(), sourceFor()], ["running", "192.0.2.10"]);
+      await vip.does("stop");
+      assert.deepEqual(routes(), before);
+    });
+
+  test("a broadcast address and a prefix that has lost a digit are not started", async (t) => {
+    reset();
+    const resource = newHost(t);
+    for (const [id, address] of Object.entries({ a: "192.0.2.255/24", b: "192.0.2.10/2" }))
+      await assert.rejects(resource(id, address).does("start"));
+    await resource("c", "192.0.2.255/23").does("start");
+    assert.equal(sh("ip -4 -o address show dev eth0").split("\n").length, 2);
+  });
+
   test("a route that cannot be changed is a warning", async (t) => {
     reset();
     const vip = newHost(t)("a", "192.0.2.10/24");

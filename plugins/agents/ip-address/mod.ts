@@ -20,6 +20,7 @@ import { keepPrecedence, wantedOn } from "./precedence.ts";
 import { startRelay } from "./relay.ts";
 import { claimSource, releaseSource, withRoutes } from "./source.ts";
 import { candidates, interfacesOf, onlyInterface } from "./subnet.ts";
+import { typoIn } from "./typos.ts";
 
 /** State key: the parameter `address` at the last stop that left the node's own address in place (cluster-link.ts). */
 const SPARED_KEY = "spared";
@@ -154,6 +155,9 @@ async function monitor(configured: Configured): Promise<ResourceState | Resource
   const mayRestore = isHolder && !placement?.wasUnmanaged && lastOperations.get(resource) !== "stop";
   const found = mayRestore ? await restore(ctx, first, addresses) : first;
   if (found === undefined || presentOf(found, addresses).length === 0) return "stopped";
+
+  // A probe may have found an address that was moved by hand, of which the neighbours know nothing.
+  if (!isRecurring) repeatSoon(resource);
   return await monitorPresent(ctx, found, addresses, { isRecurring, isHolder });
 }
 
@@ -196,7 +200,7 @@ async function releaseAddresses(ctx: Ctx, found: NetworkInterface, addresses: re
 async function preflight(ctx: Configured): Promise<PreflightResult> {
   const { params } = ctx;
   const addresses = readAddresses(params.address, params.prefix);
-  const refusal = await linkOfOtherNode(ctx, addresses);
+  const refusal = typoIn(addresses) ?? (await linkOfOtherNode(ctx, addresses));
   if (refusal !== undefined) return { notReady: refusal, cause: "local" };
 
   const all = await candidates(ctx, addresses);
@@ -234,7 +238,7 @@ export default defineResourceAgent({
     if (!found.isUp) throw new AgentError("generic", downText(found));
 
     const [link] = await clusterLinksAmong(ctx, presentOf(found, addresses));
-    const refusal = link === undefined ? ofOtherNode : linkWarning(link, ctx.node);
+    const refusal = link === undefined ? (typoIn(addresses) ?? ofOtherNode) : linkWarning(link, ctx.node);
     if (refusal !== undefined) throw new AgentError("not-configured", refusal);
 
     noteFloating(addresses);

@@ -4,11 +4,13 @@
 // the source is repaired or reported, but is never a failure: restarting the address would be an outage.
 //
 // The kernel drops a route together with its source address, so the routes are restored before the address is removed.
+// Spares (spare-routes.ts) take over if someone else removes it.
 
 import { isInSubnet, type NetworkInterface, type Route } from "systole/sdk";
 import { type Address, find, versionOf } from "./addresses.ts";
 import { type Ctx, reasonOf } from "./manifest.ts";
 import { savedRoutes, saveRoutes } from "./saved-routes.ts";
+import { isSpare, keepSpares, keyOf, servedBySpares } from "./spare-routes.ts";
 
 const PROTOCOL = { kernel: 2, routerAdvertisement: 9 } as const;
 
@@ -33,18 +35,15 @@ export function isOfKernel({ protocol }: Route): boolean {
   return protocol === PROTOCOL.kernel;
 }
 
-const keyOf = ({ destination, metric, typeOfService = 0 }: Route): string =>
-  `${destination} ${metric} ${typeOfService}`;
 const withSource = ({ source: _, ...route }: Route, source?: string): Route => (source ? { ...route, source } : route);
 
 /**
- * The routes whose source can be set: not link-local ones, nor those from router advertisements. Of several with one
- * key, the kernel uses and replaces only the first.
+ * The routes whose source can be set: no spares, no link-local ones, and none from router advertisements. Of several
+ * with one key, the kernel uses and replaces only the first.
  */
-async function routesOf({ network, params }: Ctx, address: string): Promise<readonly Route[]> {
+function claimable(all: readonly Route[]): readonly Route[] {
   const first = new Map<string, Route>();
-  for (const route of await network.routes(params.device, versionOf(address)))
-    if (!first.has(keyOf(route))) first.set(keyOf(route), route);
+  for (const route of all) if (!isSpare(route) && !first.has(keyOf(route))) first.set(keyOf(route), route);
   return [...first.values()].filter(
     ({ destination, protocol }) => !/^(fe80:|ff)/.test(destination) && protocol !== PROTOCOL.routerAdvertisement,
   );
@@ -66,6 +65,21 @@ function isClaimed(route: Route, found: NetworkInterface): boolean {
   if (!isOfKernel(route) || route.source === undefined) return false;
   const original = kernelSourceOf(route, found);
   return versionOf(route.destination) === 6 || (original !== undefined && route.source !== original);
+}
+
+/**
+ * The routes of the address's version. With `restores`, it first puts back those that the kernel has dropped with the
+ * address. That takes all of them at once, whereas an administrator deletes single ones, which stay deleted.
+ */
+async function routesOf({ network, params, state }: Ctx, address: string, restores: boolean) {
+  const read = () => network.routes(params.device, versionOf(address));
+  const all = await read();
+  const missing = restores && all.some(isSpare) ? servedBySpares((await savedRoutes(state)) ?? [], all) : [];
+  const isDropped = missing.some(isOfKernel) || all.every(({ source }) => source !== address);
+  if (missing.length === 0 || !isDropped) return all;
+
+  await network.replaceRoutes(params.device, missingOf(missing, all));
+  return await read();
 }
 
 /** Runs `work` on the current state of the interface, while no other resource changes the source of its routes. */
@@ -95,7 +109,8 @@ export function claimSource(ctx: Ctx, addresses: readonly Address[], claim: Clai
 
 async function claimRoutes(ctx: Ctx, found: NetworkInterface, address: string, claim: Claim) {
   const { log, network, state } = ctx;
-  const routes = await routesOf(ctx, address);
+  const all = await routesOf(ctx, address, claim !== "check");
+  const routes = claimable(all);
   const slot = `${found.name} ${versionOf(address)}`;
 
   // A new process knows no holder, and decides by the routes alone.
@@ -115,8 +130,10 @@ async function claimRoutes(ctx: Ctx, found: NetworkInterface, address: string, c
 
   // A deleted route is forgotten, so that no stop restores it.
   const kept = before.filter((route) => versionOf(route.destination) !== versionOf(address) || taken.has(keyOf(route)));
-  if (claim === "start" || wanted.length > 0 || kept.length < before.length)
-    await saveRoutes(state, [...kept, ...wanted]);
+  const saved = [...kept, ...wanted];
+  if (claim === "start" || wanted.length > 0 || kept.length < before.length) await saveRoutes(state, saved);
+  if (versionOf(address) === 4)
+    await keepSpares(ctx, all, { wanted: saved.filter((route) => versionOf(route.destination) === 4), former: before });
   if (wanted.length === 0) return undefined;
 
   const failures = await network.replaceRoutes(
@@ -139,7 +156,7 @@ function missingOf(before: readonly Route[], routes: readonly Route[]): readonly
 
 async function restoreRoutes(ctx: Ctx, found: NetworkInterface, source: Address, before: readonly Route[]) {
   const { log, network } = ctx;
-  const routes = await routesOf(ctx, source.address);
+  const routes = claimable(await routesOf(ctx, source.address, true));
   // The kernel drops no IPv6 routes. An interface that is down has no routes and accepts none.
   const isDropped = versionOf(source.address) === 4 && found.isUp && find(found, source) === undefined;
   const ours = [
@@ -173,7 +190,12 @@ export async function releaseSource(ctx: Ctx, found: NetworkInterface, addresses
   for (const source of sourcesOf(addresses)) {
     const slot = `${found.name} ${versionOf(source.address)}`;
     if (holders.get(slot) === source.address) holders.delete(slot);
-    await restoreRoutes(ctx, found, source, before).catch((error: unknown) =>
+    const restore = async (): Promise<void> => {
+      await restoreRoutes(ctx, found, source, before);
+      if (versionOf(source.address) === 4)
+        await keepSpares(ctx, await ctx.network.routes(found.name, 4), { wanted: [], former: before });
+    };
+    await restore().catch((error: unknown) =>
       ctx.log.warn(
         `The routes with the source ${source.address} were not restored, and may be lost. ${reasonOf(error)}`,
       ),

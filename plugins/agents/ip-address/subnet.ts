@@ -82,6 +82,6 @@ export function onlyInterface(all: readonly NetworkInterface[], { address, devic
     "arguments",
     found === undefined
       ? `No interface of this node is in the subnet of ${address}. Correct the address, or set the parameter device.`
-      : `${all.map(({ name }) => name).join(" and ")} are in the subnet of ${address}. Set the parameter device to one of them.`,
+      : `${all.map(({ name }) => name).join(" and ")} are in the subnet of ${address}. Set the parameter device to one of them, or create one resource for each interface.`,
   );
 }

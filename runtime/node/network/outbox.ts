@@ -16,8 +16,6 @@ const HUGE_BYTES = 1024 * 1024;
 /** Under load, these types wait BATCH_DELAY_MS for more of their kind. Any other message flushes them at once. */
 const BATCHED: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result", "operation-noted"]);
 const BATCH_DELAY_MS = 25;
-/** Otherwise the first of these in a turn leaves at once: a move waits for it, and the rest of the turn takes long. */
-const URGENT: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result"]);
 
 export interface OutboxOptions {
   readonly codec: MessageCodec;
@@ -53,7 +51,9 @@ export class Outbox {
     this.#hasHuge ||= bytes.length > HUGE_BYTES;
     append(this.#waiting, to, bytes);
 
-    const isUrgent = URGENT.has(message.type) && !machine.isCrowded;
+    // A move waits for a result, so the first of a turn leaves at once. An operation does not: its agent must see the
+    // change of the CIB that follows it in the same turn.
+    const isUrgent = message.type === "operation-result" && !machine.isCrowded;
     if (isUrgent && !this.#hasHurried && !this.#hasHuge) {
       this.flush();
       this.#hasHurried = true;

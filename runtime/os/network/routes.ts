@@ -142,10 +142,22 @@ function replacement({ index }: Link, route: Route, before: ReadonlyMap<number, 
   return message(RTM.newRoute, FLAG.create | FLAG.replace, Buffer.from(header), flags, ...attributes);
 }
 
+function removal({ index }: Link, { destination, metric, typeOfService = 0, protocol = 0, scope = 0 }: Route): Buffer {
+  const [network = "", length] = destination.split("/");
+  const header = [familyOf(network), Number(length), 0, typeOfService, TABLE.main, protocol, scope, RTN.unicast];
+  const attributes = [
+    attribute(RTA.destination, bytesOf(network)),
+    attribute(RTA.metric, encodeNumber(metric)),
+    attribute(RTA.interface, encodeNumber(index)),
+  ];
+  return message(RTM.deleteRoute, 0, Buffer.concat([Buffer.from(header)], HEADER_BYTES), ...attributes);
+}
+
 /** The kernel replaces the first route with the same key, whatever its interface. So that one is looked up before. */
 export async function replaceRoutes(
   link: Link,
   routes: readonly Route[],
+  removed: readonly Route[],
   signal: AbortSignal,
 ): Promise<RouteFailure[]> {
   const wanted = new Set(routes.map(keyOf));
@@ -168,6 +180,12 @@ export async function replaceRoutes(
         const [error] = exchange(PROTOCOL.route, [replacement(link, route, before?.attributes)]).endings;
         if (error !== undefined) failures.push({ route, reason: error.message, systemCode: error.code });
       }
+      yield;
+    }
+    for (const route of removed) {
+      const [error] = exchange(PROTOCOL.route, [removal(link, route)]).endings;
+      const isFailed = error !== undefined && error.code !== "ESRCH";
+      if (isFailed) failures.push({ route, reason: error.message, systemCode: error.code });
       yield;
     }
     return failures;

@@ -138,6 +138,7 @@ const route = closed({
   isOnLink: Optional(Flag()),
   settings: Optional(Text({ pattern: "^[0-9a-f]*$", maxLength: 1_024 })),
 });
+const routes = List(route, { maxItems: 20_000 });
 const networkOf = (context: HostContext) => granted(context, "network", "read *");
 
 const NETWORK_METHODS: readonly HostMethod[] = [
@@ -169,8 +170,8 @@ const NETWORK_METHODS: readonly HostMethod[] = [
   method("network.routes", Form({ device, version: Type.Enum([4, 6]) }), (context, args) =>
     networkOf(context).routes(args.device, args.version),
   ),
-  method("network.replaceRoutes", Form({ device, routes: List(route, { maxItems: 20_000 }) }), (context, args) =>
-    networkOf(context).replaceRoutes(args.device, args.routes),
+  method("network.replaceRoutes", Form({ device, routes, removed: Optional(routes) }), (context, args) =>
+    networkOf(context).replaceRoutes(args.device, args.routes, args.removed),
   ),
 ];
 

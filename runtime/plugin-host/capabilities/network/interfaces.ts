@@ -127,8 +127,10 @@ function systemNetwork({ limits, signal, remainingMs }: NetworkParts): Network {
     },
     probe: (device, addresses) => limits.during("network", () => findOwners(existing(device), valid(addresses))),
     routes: (device, version) => limits.during("network", () => readRoutes(existing(device), version, signal)),
-    replaceRoutes: (device, routes) =>
-      limits.during("network", () => replaceRoutes(existing(device), validRoutes(routes), signal)),
+    replaceRoutes: (device, routes, removed = []) =>
+      limits.during("network", () =>
+        replaceRoutes(existing(device), validRoutes(routes), validRoutes(removed), signal),
+      ),
   };
 }
 

@@ -124,16 +124,16 @@ test("under load, operation messages are held for batching, or until any other m
   assert.deepEqual(read(2), [noted(1), noted(2), noted(3), commit(1), noted(4)]);
 });
 
-test("the first operation of a turn leaves at once, with what precedes it, except under load", () => {
+test("the first result of a turn leaves at once, with what precedes it, except under load", () => {
   const { outbox, endTurn, handed, machine } = makeOutbox();
   const handedAfter = (type: string): number => {
     outbox.send(2, { type });
     return handed.length;
   };
-  assert.deepEqual(["commit", "operation", "operation"].map(handedAfter), [0, 1, 1]);
+  assert.deepEqual(["operation", "operation-result", "operation-result"].map(handedAfter), [0, 1, 1]);
   endTurn();
   assert.deepEqual([handed.length, handedAfter("operation-result")], [2, 3]);
   endTurn();
   machine.isCrowded = true;
-  assert.equal(handedAfter("operation"), 3);
+  assert.equal(handedAfter("operation-result"), 3);
 });
