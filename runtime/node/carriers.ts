@@ -132,6 +132,8 @@ export class Carriers {
     if (configuration !== this.#configuration) {
       this.#configuration = configuration;
       this.#followed = followedIn(configuration, self);
+      // Nobody watches the other links from now on, so their history would go stale.
+      this.#links = new Map([...this.#links].filter(([key]) => this.#followed.some(({ link }) => link === key)));
 
       // A new subscription gets the current state.
       const previous = this.#unsubscribe;

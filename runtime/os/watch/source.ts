@@ -3,6 +3,9 @@
 
 export type Cancel = () => void;
 
+/** Short enough for a lost carrier, and long enough for a read that keeps failing to cost little. */
+export const RETRY_MS = 500;
+
 export interface SourceSpec<State> {
   /** Starts to call `wake` after each change. Undefined if this system cannot. */
   readonly open: (wake: () => void) => Cancel | undefined;
@@ -28,7 +31,8 @@ export function source<State>({ open, read, delayMs }: SourceSpec<State>): Sourc
     try {
       state = read();
     } catch {
-      // The read can fail, as for a lack of descriptors. The callers also poll, which covers this change.
+      // The read can fail, as for a lack of descriptors. The kernel does not announce the change again.
+      timer = setTimeout(notify, RETRY_MS).unref();
       return;
     }
     for (const listener of [...listeners]) if (listeners.has(listener)) listener(state);

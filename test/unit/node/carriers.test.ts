@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { Carriers } from "../../../runtime/node/carriers.ts";
 import { networkOf } from "../../../runtime/os/watch/network.ts";
+import { RETRY_MS, source } from "../../../runtime/os/watch/source.ts";
 
 const FOLLOWS = `<meta_attributes id="m"><nvpair id="m1" name="follow-carrier" value="true"/></meta_attributes>`;
 
@@ -114,6 +115,29 @@ test("a loss is published again after a rejoin, and withdrawn with the option", 
 
   assert.deepEqual(published.slice(2), ["2000 down", "3000 null"]);
   assert.equal(listeners.size, 0);
+});
+
+test("a link that has returned while the option was off is not reported as down", () => {
+  const { published, runTo, toggle, commit } = start();
+  toggle(1_000);
+  runTo(2_000);
+  commit("", "down");
+  toggle(3_000);
+  runTo(100_000);
+  commit(FOLLOWS, null);
+  runTo(200_000);
+  assert.deepEqual(published.slice(2), ["2000 null"]);
+});
+
+test("a failed read of the interfaces is repeated", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const read = t.mock.fn(() => "down");
+  read.mock.mockImplementationOnce(() => assert.fail("no descriptors"));
+  const states: string[] = [];
+  t.after(source({ open: () => () => undefined, read, delayMs: 10 })((state) => states.push(state)));
+  t.mock.timers.tick(10);
+  t.mock.timers.tick(RETRY_MS);
+  assert.deepEqual(states, ["down"]);
 });
 
 test("nothing is published without the option", () => {
