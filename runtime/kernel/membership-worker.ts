@@ -30,8 +30,8 @@ export type WorkerInput =
   | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
   /** The backend's ring or quorum has changed. */
   | { readonly type: "backend-view"; readonly view: BackendView }
-  /** The main thread's event loop is running. */
-  | { readonly type: "alive" }
+  /** The main thread's event loop is running, or was `agoMs` ago. */
+  | { readonly type: "alive"; readonly agoMs?: number }
   /** The main thread is silent, but has spent `waitedMs` more waiting for a CPU core. That time is not a hang. */
   | { readonly type: "starved"; readonly waitedMs: number }
   /** A message to a member of the current view, which may be this node. Dropped for non-members. */

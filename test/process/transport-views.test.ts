@@ -1,5 +1,5 @@
 // Tests two network threads over real sockets with a transport that has its own views, which they must treat as
-// authoritative.
+// authoritative. Also tests how the main thread wakes a network thread that has given up on it.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -11,7 +11,9 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { View } from "../../runtime/kernel/membership/view.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
+import { startNetworkThread } from "../../runtime/node/network/worker-link.ts";
 import type { FromNetwork, NetworkNode, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
+import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";
 
 const NETWORK_THREAD = new URL("../../dist/pulse.mjs", import.meta.url);
@@ -26,8 +28,8 @@ async function makeNodes(names: readonly string[]): Promise<NetworkNode[]> {
   );
 }
 
-function startNetworkThread(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
-  const start: NetworkStart = {
+function startOf(self: NetworkNode, nodes: readonly NetworkNode[]): NetworkStart {
+  return {
     cluster: "views",
     key: new Uint8Array(32).fill(7),
     self,
@@ -43,7 +45,6 @@ function startNetworkThread(self: NetworkNode, nodes: readonly NetworkNode[]): W
     pluginsBase: directory,
     stateDirectory: join(directory, self.id),
   };
-  return new Worker(NETWORK_THREAD, { workerData: start, execArgv: [] });
 }
 
 /** The first view of this size that the transport reports as quorate. */
@@ -61,10 +62,27 @@ function quorateView(thread: Worker, size: number): Promise<View> {
 
 test("the network thread adopts a transport's views and quorum state", { timeout: 120_000 }, async () => {
   const nodes = await makeNodes(["n1", "n2", "n3"]);
-  const threads = nodes.slice(0, 2).map((node) => startNetworkThread(node, nodes));
+  const threads = nodes
+    .slice(0, 2)
+    .map((node) => new Worker(NETWORK_THREAD, { workerData: startOf(node, nodes), execArgv: [] }));
   const [first, second] = await Promise.all(threads.map((thread) => quorateView(thread, 2)));
   assert.deepEqual(first, second);
   const close: ToNetwork = { type: "close" };
   for (const thread of threads) thread.postMessage(close);
   await Promise.all(threads.map((thread) => once(thread, "exit")));
+});
+
+test("a keepalive ends a hang, although the network thread takes no steps by itself", async (t) => {
+  const [self = assert.fail()] = await makeNodes(["alone"]);
+  const timing = { heartbeatIntervalMs: 100, detectionTimeoutMs: 1_000, mainSilenceMs: 300 };
+  const link = await startNetworkThread({ ...startOf(self, []), timing, transport: { name: "udp", parameters: {} } });
+  t.after(() => link.close());
+  const types: string[] = [];
+  link.listen({ message: ({ type }) => types.push(type), died: assert.fail });
+
+  // A hang is reported again only if the thread has resumed meanwhile.
+  for (const count of [1, 2, 3]) {
+    await eventually(() => types.filter((type) => type === "hung").length >= count, `hang ${count} is reported`);
+    link.post({ type: "alive" });
+  }
 });

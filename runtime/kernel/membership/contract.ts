@@ -40,7 +40,7 @@ export type MembershipInput =
   | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
   /** The backend's ring or quorum has changed. */
   | { readonly type: "backend-view"; readonly view: BackendView }
-  | { readonly type: "alive" }
+  | { readonly type: "alive"; readonly agoMs?: number }
   | { readonly type: "starved"; readonly waitedMs: number }
   /** The node list has changed. Removed nodes are ignored from now on. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }

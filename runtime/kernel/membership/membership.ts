@@ -124,7 +124,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out = [];
     if (this.#state === "new") this.#start(nowMs);
     // A leave request also proves that the main thread is alive; its `alive` input may arrive later.
-    if (input.type === "alive" || input.type === "leave") this.#onMainAlive(nowMs);
+    if (input.type === "leave") this.#onMainAlive(nowMs);
+    if (input.type === "alive") this.#onMainAlive(nowMs, input.agoMs);
     this.#detectPause(nowMs);
     this.#lastStepMs = nowMs;
     // These inputs are delivered only once, so they are handled even while the main thread hangs.
@@ -172,8 +173,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return this.#aliveMs + Math.min(mainSilenceMs + this.#starvedMs, STARVATION_FACTOR * mainSilenceMs);
   }
 
-  #onMainAlive(nowMs: number): void {
-    this.#aliveMs = nowMs;
+  #onMainAlive(nowMs: number, agoMs = 0): void {
+    this.#aliveMs = Math.max(this.#aliveMs, nowMs - agoMs);
     this.#starvedMs = 0;
     if (this.#state !== "hung") return;
     this.#state = "running";

@@ -8,7 +8,7 @@ import { procText } from "../../os/processes/proc.ts";
 
 /**
  * The delays of the first and of each further sample, as shares of `mainSilenceMs`. The first is longer than the
- * keepalive's interval, so a healthy node takes no samples.
+ * keepalive's interval and a heartbeat interval together, so a healthy node takes no samples.
  */
 const FIRST_SAMPLE_SHARE = 1 / 4;
 const NEXT_SAMPLE_SHARE = 1 / 30;
@@ -35,8 +35,11 @@ interface StarvationDeps {
   readonly onStarved: (waitedMs: number) => void;
 }
 
-/** Call at each keepalive. Reports waits until the returned function is called. */
-export function watchStarvation({ mainSilenceMs, timers, readTimes, onStarved }: StarvationDeps): () => void {
+/** Call for each keepalive, with its age. Reports waits until the returned function is called. */
+export function watchStarvation(
+  { mainSilenceMs, timers, readTimes, onStarved }: StarvationDeps,
+  agoMs = 0,
+): () => void {
   const sample = (before?: ThreadTimes & { readonly atMs: number }): void => {
     const times = readTimes();
     if (times === undefined) return;
@@ -49,6 +52,6 @@ export function watchStarvation({ mainSilenceMs, timers, readTimes, onStarved }:
     onStarved(before.isRunnable && times.isRunnable ? offCpuMs : Math.min(offCpuMs, times.queuedMs - before.queuedMs));
   };
 
-  let cancel = timers.after(mainSilenceMs * FIRST_SAMPLE_SHARE, () => sample());
+  let cancel = timers.after(mainSilenceMs * FIRST_SAMPLE_SHARE - agoMs, () => sample());
   return () => cancel();
 }

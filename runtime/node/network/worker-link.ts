@@ -4,10 +4,12 @@
 
 import type { Worker } from "node:worker_threads";
 import type { EventCode } from "../../kernel/event-codes.ts";
+import { nowMs } from "../../os/clock.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { isErrorCode, SystoleError } from "../../os/errors.ts";
 import { stackOf } from "../../os/log.ts";
 import { startWorker } from "../../os/threads.ts";
+import { SharedKeepalive } from "./shared-keepalive.ts";
 import type { FromNetwork, NetworkSettings, NetworkStart, ToNetwork, TransportReport } from "./worker-protocol.ts";
 
 /** A transport that has not opened by then is hung. Opening can be slow if the node lacks scheduling priority. */
@@ -42,7 +44,7 @@ export interface NetworkLink {
   readonly surveyed: Promise<void>;
   /** Sets the listener, and delivers earlier messages at once. */
   listen(events: NetworkListener): void;
-  /** Messages arrive in order. A reply goes to the listener. */
+  /** Messages arrive in order, except for `alive`. A reply goes to the listener. */
   post(message: Exclude<ToNetwork, { type: "report" | "settings" | "close" }>): void;
   report(): Promise<TransportReport>;
   /** Resolves when the settings apply, or with the reason why the old ones remain. Calls must not overlap. */
@@ -55,8 +57,10 @@ export interface NetworkLink {
 
 /** @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …). */
 export async function startNetworkThread(start: NetworkStart): Promise<NetworkLink> {
-  const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
-  const link = new Link(worker);
+  const keepalive = new SharedKeepalive();
+  const workerData: NetworkStart = { ...start, keepalive: keepalive.memory };
+  const worker = startWorker("pulse", { workerData, resourceLimits: WORKER_MEMORY });
+  const link = new Link(worker, keepalive, start.timing.mainSilenceMs);
   try {
     await link.opened();
   } catch (error) {
@@ -82,6 +86,8 @@ async function waitForExit(worker: Worker): Promise<void> {
 
 class Link implements NetworkLink {
   readonly #worker: Worker;
+  readonly #keepalive: SharedKeepalive;
+  readonly #mainSilenceMs: number;
   #events: NetworkListener | undefined;
   readonly #early: NetworkMessage[] = [];
   readonly #reports = new Map<number, (report: TransportReport) => void>();
@@ -96,8 +102,10 @@ class Link implements NetworkLink {
     this.#onSurveyed = resolve;
   });
 
-  constructor(worker: Worker) {
+  constructor(worker: Worker, keepalive: SharedKeepalive, mainSilenceMs: number) {
     this.#worker = worker;
+    this.#keepalive = keepalive;
+    this.#mainSilenceMs = mainSilenceMs;
     worker.on("message", (message: FromNetwork) => this.#receive(message));
     worker.on("error", (error) => this.#died(stackOf(error)));
     worker.on("exit", (code) => this.#died(`The network thread exited with code ${code}.`));
@@ -167,6 +175,8 @@ class Link implements NetworkLink {
   }
 
   post(message: ToNetwork): void {
+    // A late keepalive is also sent, because the thread takes no steps once it has given up on this one.
+    if (message.type === "alive" && this.#keepalive.put(nowMs()) < this.#mainSilenceMs / 2) return;
     if (!this.#closed) this.#worker.postMessage(message);
   }
 

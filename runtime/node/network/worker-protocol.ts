@@ -49,6 +49,8 @@ export interface NetworkStart extends NetworkSettings {
   readonly pluginsBase: string;
   readonly stateDirectory: string;
   readonly watchdog: WatchdogSettings;
+  /** See shared-keepalive.ts. */
+  readonly keepalive?: SharedArrayBuffer;
 }
 
 export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;

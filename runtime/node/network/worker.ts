@@ -34,6 +34,7 @@ import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { OlderPeers } from "./older-peers.ts";
 import { type DropCause, PeerCounters } from "./peer-counters.ts";
 import { HeardRoutes, Routes, type RoutesDeps } from "./routes.ts";
+import { SharedKeepalive } from "./shared-keepalive.ts";
 import { mainThreadTimes, watchStarvation } from "./starvation.ts";
 import { transportFailure } from "./transport-failure.ts";
 import { UnknownSenders } from "./unknown-senders.ts";
@@ -118,6 +119,7 @@ class NetworkThread {
   #wantedMs = 0;
   /** No resource runs here, according to the main thread's last message. */
   #isIdle = true;
+  readonly #keepalive = new SharedKeepalive(start.keepalive);
   #endStarvationWatch: (() => void) | undefined;
 
   constructor(routes: Routes) {
@@ -154,7 +156,7 @@ class NetworkThread {
       backendViews: routes.provides.views,
     });
     this.#driver = new Driver({
-      machine: this.#machine,
+      machine: { step: (input, atMs) => this.#step(input, atMs), deadlineMs: () => this.#machine.deadlineMs() },
       perform: (effect, atMs) => this.#perform(effect, atMs),
       onBug: reportBug,
       timers: realTimers,
@@ -169,14 +171,21 @@ class NetworkThread {
     this.#watchMainThread();
   }
 
-  #watchMainThread(): void {
+  /** Each step takes the last keepalive first, so none decides by an outdated one. */
+  #step(input: WorkerInput, atMs: number): WorkerEffect[] {
+    const agoMs = this.#keepalive.take(atMs);
+    if (agoMs === undefined) return this.#machine.step(input, atMs);
+    this.#watchMainThread(agoMs);
+    return this.#machine.step({ type: "alive", agoMs }, atMs).concat(this.#machine.step(input, atMs));
+  }
+
+  #watchMainThread(agoMs = 0): void {
+    yieldCpu();
     this.#endStarvationWatch?.();
-    this.#endStarvationWatch = watchStarvation({
-      mainSilenceMs: start.timing.mainSilenceMs,
-      timers: realTimers,
-      readTimes: mainThreadTimes,
-      onStarved: (waitedMs) => this.#driver.input({ type: "starved", waitedMs }),
-    });
+    const { mainSilenceMs } = start.timing;
+    const onStarved = (waitedMs: number) => this.#driver.input({ type: "starved", waitedMs });
+    const deps = { mainSilenceMs, timers: realTimers, readTimes: mainThreadTimes, onStarved };
+    this.#endStarvationWatch = watchStarvation(deps, agoMs);
   }
 
   #setNodes(self: NetworkNode, peers: readonly NetworkNode[]): void {
@@ -276,7 +285,6 @@ class NetworkThread {
         for (const { to, bytes } of message.messages) this.#driver.input({ type: "submit", to, bytes });
         break;
       case "alive":
-        yieldCpu();
         this.#watchMainThread();
         this.#driver.input(message);
         break;
