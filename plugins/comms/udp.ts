@@ -148,16 +148,13 @@ function endpoint(written: string): Endpoint {
 }
 
 function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: number, warn: (text: string) => void) {
-  const senders = new Map<string, string>();
-  for (const peer of peers) {
-    const from = peer.addresses[link];
-    if (from === undefined) continue;
-    const { address, port } = endpoint(from);
-    senders.set(`${address} ${port}`, peer.id);
-  }
+  const senders = peers.flatMap(({ id, addresses }) => {
+    const from = addresses[link];
+    return from === undefined ? [] : [{ id, ...endpoint(from) }];
+  });
   let unknownSenders = 0;
   return (bytes: Uint8Array, address: string, port: number): void => {
-    const from = senders.get(`${address} ${port}`);
+    const from = senders.find((sender) => sender.port === port && sender.address === address)?.id;
     if (from !== undefined) sink.datagram(from, link, bytes);
     else sink.unknownSender?.(bytes);
 

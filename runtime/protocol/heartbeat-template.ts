@@ -31,14 +31,13 @@ export class HeartbeatTemplate {
     return beat.sequence < FIRST_SEQUENCE ? undefined : new HeartbeatTemplate(beat);
   }
 
-  /** Undefined if the heartbeat does not fit. */
+  /** Undefined if the heartbeat does not fit. The next call overwrites the result. */
   encode(beat: Heartbeat): Uint8Array | undefined {
     const fits = beat.sequence >= this.#beat.sequence && beat.sequence < this.#base + BYTE_VALUES;
     if (!fits || !hasSameContent(beat, this.#beat)) return undefined;
 
-    const bytes = Buffer.from(this.#bytes);
-    bytes[this.#at] = beat.sequence - this.#base;
-    return bytes;
+    this.#bytes[this.#at] = beat.sequence - this.#base;
+    return this.#bytes;
   }
 
   /** Undefined if the bytes do not fit. The result shares its members with the first heartbeat. */

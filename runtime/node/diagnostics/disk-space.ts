@@ -5,6 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../model/status/disk.ts";
+import { alignedDelayMs } from "../../os/timers.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 
 /** Several times the store of a large cluster. */
@@ -45,7 +46,7 @@ export function watchDiskSpace({ self, host, freeMiB: measure, timers }: DiskWat
     const published = transientAttribute(host.cib, `${self}`, DISK_LOW_ATTRIBUTE);
     if (below !== before || published !== below?.toString())
       host.attribute(DISK_LOW_ATTRIBUTE, below?.toString() ?? null);
-    timers.after(DISK_POLL_MS, poll);
+    timers.after(alignedDelayMs(DISK_POLL_MS), poll);
   };
   timers.after(0, poll);
 }

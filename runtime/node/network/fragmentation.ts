@@ -57,7 +57,7 @@ export class DatagramParts {
     this.#plainBytes = maxBytes - ENCRYPTION_OVERHEAD_BYTES;
   }
 
-  /** The plaintexts to send. */
+  /** The plaintexts to send. They are valid until the next call. */
   encode(datagram: Datagram | RosterDatagram): readonly Uint8Array[] {
     if (this.#last?.datagram !== datagram) this.#last = { datagram, whole: this.#encodeWhole(datagram) };
     const { whole } = this.#last;

@@ -10,6 +10,7 @@
 import { isLockable, type LockedPlugin, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { errorText } from "../../os/errors.ts";
+import { alignedDelayMs } from "../../os/timers.ts";
 import { bundledFiles } from "../catalogue/bundled.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
 import { type Manifest, unknownTimeoutProblem } from "../catalogue/manifest.ts";
@@ -152,7 +153,7 @@ export class DropIns {
   #pollSoon(): void {
     if (this.#closing.signal.aborted) return;
     const poll = (): void => void this.#serialize(() => this.#scan("settled")).then(() => this.#pollSoon());
-    this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
+    this.#timer = setTimeout(poll, alignedDelayMs(POLL_INTERVAL_MS)).unref();
   }
 
   /**

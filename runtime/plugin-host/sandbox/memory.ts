@@ -1,7 +1,9 @@
 // Reads the private memory of a plugin's process (the guest) from /proc, and trims it: makes it return its free memory
 // to the system. Under bubblewrap, the guest is a grandchild of the node, so these functions cover a tree of processes.
 
+import { closeSync, openSync, readSync } from "node:fs";
 import { constants } from "node:os";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { childrenOf, procText, trySignal } from "../../os/processes/proc.ts";
 
 const PAGE_BYTES = 4_096;
@@ -16,14 +18,37 @@ export function processTree(pid: number, generations = MAXIMUM_GENERATIONS): num
   return [pid, ...children.flatMap((child) => processTree(child, generations - 1))];
 }
 
-/** Resident bytes that are not file-backed. 0 for exited processes, and without /proc. */
-export function privateBytes(pids: readonly number[]): number {
-  let pages = 0;
-  for (const pid of pids) {
-    const [, resident = "0", shared = "0"] = procText(`${pid}/statm`)?.split(" ") ?? [];
-    pages += Number(resident) - Number(shared);
+const statm = Buffer.alloc(256);
+
+/** Reads the memory of some processes. Their files stay open, because opening one costs more than reading it. */
+export class MemoryGauge {
+  #descriptors: readonly number[] = [];
+
+  /** Replaces the processes. Without any, nothing stays open. */
+  follow(pids: readonly number[]): void {
+    for (const descriptor of this.#descriptors) closeSync(descriptor);
+    this.#descriptors = pids.flatMap((pid) => tryOrUndefined(() => openSync(`/proc/${pid}/statm`, "r")) ?? []);
   }
-  return pages * PAGE_BYTES;
+
+  /** Resident bytes that are not file-backed. 0 for exited processes, and without /proc. */
+  privateBytes(): number {
+    let pages = 0;
+    for (const descriptor of this.#descriptors) {
+      const size = tryOrUndefined(() => readSync(descriptor, statm, 0, statm.length, 0)) ?? 0;
+      const fields = statm.toString("latin1", 0, size).split(" ");
+      pages += Number(fields[1] ?? 0) - Number(fields[2] ?? 0);
+    }
+    return pages * PAGE_BYTES;
+  }
+}
+
+/** One reading of a `MemoryGauge`. */
+export function privateBytes(pids: readonly number[]): number {
+  const gauge = new MemoryGauge();
+  gauge.follow(pids);
+  const bytes = gauge.privateBytes();
+  gauge.follow([]);
+  return bytes;
 }
 
 /**

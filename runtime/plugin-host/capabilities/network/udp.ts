@@ -4,6 +4,7 @@ import { createSocket, type Socket, type SocketOptions } from "node:dgram";
 import { isIP } from "node:net";
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { Udp, UdpSocket } from "../../../../sdk/mod.ts";
+import { succeeds } from "../../../os/best-effort.ts";
 import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
@@ -15,6 +16,11 @@ const MAX_CACHED_DESTINATIONS = 1_024;
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** The minimum time between two warnings, because an unreachable network fails every datagram. */
 const WARN_INTERVAL_MS = 10_000;
+/**
+ * Of the datagrams to a destination, the first and then every so many report their error. Asking for that result costs
+ * as much as the rest of `send`, and a destination that cannot be reached fails them all.
+ */
+const CHECK_EVERY = 16;
 
 /** `send` does no DNS lookup: names go through `resolve`, which checks the result. */
 const noLookup: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
@@ -97,6 +103,10 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
   };
 }
 
+interface Destination {
+  sent: number;
+}
+
 interface SocketParts {
   readonly grants: Grants;
   /** The destinations that `resolve` has found for granted names, as "ADDRESS PORT". They need no further check. */
@@ -117,7 +127,9 @@ function openSocket(
   { grants, resolved, signal, warn, reach }: SocketParts,
   receive: (bytes: Uint8Array, address: string, port: number) => void,
 ): UdpSocket {
-  const granted = new Set<string>();
+  /** By address, and then by port: a combined key would be built and hashed for each datagram. */
+  const granted = new Map<string, Map<number, Destination>>();
+  let grantedCount = 0;
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
     if (closed === undefined) reach.close();
@@ -125,25 +137,29 @@ function openSocket(
     return closed;
   };
 
-  let errors = 0;
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   const onError = (error: Error): void => {
-    errors += 1;
     if (performance.now() - warnedAtMs < WARN_INTERVAL_MS) return;
     warnedAtMs = performance.now();
-    warn(`UDP socket error (${errors} so far); datagrams are being lost: ${error.message}`);
+    warn(`UDP socket error; datagrams are being lost: ${error.message}`);
   };
 
-  const allowed = (address: string, port: number): boolean => {
-    const destination = `${address} ${port}`;
-    if (granted.has(destination) || resolved.has(destination)) return true;
-    try {
-      grants.check({ kind: "net", address, port, protocol: "udp" });
-    } catch {
-      return false;
-    }
-    if (granted.size < MAX_CACHED_DESTINATIONS) granted.add(destination);
-    return true;
+  const onSent = (error: Error | null): void => {
+    if (error !== null && closed === undefined) onError(error);
+  };
+
+  /** Undefined if it is not granted. */
+  const destinationOf = (address: string, port: number): Destination | undefined => {
+    const known = granted.get(address)?.get(port);
+    if (known !== undefined) return known;
+    const isResolved = resolved.has(`${address} ${port}`);
+    if (!isResolved && !succeeds(() => grants.check({ kind: "net", address, port, protocol: "udp" }))) return undefined;
+
+    const destination = { sent: 0 };
+    grantedCount += 1;
+    if (grantedCount <= MAX_CACHED_DESTINATIONS)
+      granted.set(address, (granted.get(address) ?? new Map()).set(port, destination));
+    return destination;
   };
 
   socket.on("error", onError);
@@ -155,12 +171,11 @@ function openSocket(
   return {
     port: socket.address().port,
     send(bytes, address, port) {
-      if (closed !== undefined || !allowed(address, port)) return;
+      const destination = closed === undefined ? destinationOf(address, port) : undefined;
+      if (destination === undefined) return;
       const target = reach.target(address);
       if (target === undefined) return;
-      socket.send(bytes, port, target, (error) => {
-        if (error !== null && closed === undefined) onError(error);
-      });
+      socket.send(bytes, port, target, destination.sent++ % CHECK_EVERY === 0 ? onSent : undefined);
     },
     close,
   };
