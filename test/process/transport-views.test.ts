@@ -72,7 +72,7 @@ test("the network thread adopts a transport's views and quorum state", { timeout
   await Promise.all(threads.map((thread) => once(thread, "exit")));
 });
 
-test("a keepalive ends a hang, although the network thread takes no steps by itself", async (t) => {
+test("a keepalive ends a hang", async (t) => {
   const [self = assert.fail()] = await makeNodes(["alone"]);
   const timing = { heartbeatIntervalMs: 100, detectionTimeoutMs: 1_000, mainSilenceMs: 300 };
   const link = await startNetworkThread({ ...startOf(self, []), timing, transport: { name: "udp", parameters: {} } });

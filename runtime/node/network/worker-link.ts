@@ -175,7 +175,7 @@ class Link implements NetworkLink {
   }
 
   post(message: ToNetwork): void {
-    // A late keepalive is also sent, because the thread takes no steps once it has given up on this one.
+    // A late keepalive is also sent, because the thread may take no steps once it has given up on this one.
     if (message.type === "alive" && this.#keepalive.put(nowMs()) < this.#mainSilenceMs / 2) return;
     if (!this.#closed) this.#worker.postMessage(message);
   }
