@@ -124,8 +124,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out = [];
     if (this.#state === "new") this.#start(nowMs);
     // A leave request also proves that the main thread is alive; its `alive` input may arrive later.
-    if (input.type === "leave") this.#onMainAlive(nowMs);
-    if (input.type === "alive") this.#onMainAlive(nowMs, input.agoMs);
+    if (input.type === "alive" || input.type === "leave") this.#onMainAlive(nowMs, "agoMs" in input ? input.agoMs : 0);
     this.#detectPause(nowMs);
     this.#lastStepMs = nowMs;
     // These inputs are delivered only once, so they are handled even while the main thread hangs.
