@@ -157,7 +157,10 @@ async function monitor(configured: Configured): Promise<ResourceState | Resource
   if (found === undefined || presentOf(found, addresses).length === 0) return "stopped";
 
   // A probe may have found an address that was moved by hand, of which the neighbours know nothing.
-  if (!isRecurring) repeatSoon(resource);
+  if (!isRecurring && !isReadBack && !placement?.isUnmanaged) {
+    repeatSoon(resource);
+    await schedule.recheck(FIRST_REPEAT_MS);
+  }
   return await monitorPresent(ctx, found, addresses, { isRecurring, isHolder });
 }
 
