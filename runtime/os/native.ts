@@ -1,4 +1,4 @@
-// Calls into the C library. The only other native calls are in aes-gcm.ts, watch/descriptors.ts, programs/posix-spawn.ts,
+// Calls into the C library. The only other native calls are in watch/descriptors.ts, programs/posix-spawn.ts,
 // processes/time-slices.ts, files/native-calls.ts and runtime/plugin-host/corosync/.
 
 import { constants as fsConstants } from "node:fs";

@@ -13,11 +13,10 @@
 //
 // A session is the random number that one incarnation sends in all its headers. It goes into the key's derivation.
 
-import { createHash, hkdfSync, randomBytes } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { assert } from "../../kernel/assert.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { MAX_GENERATION } from "../../model/records/roster.ts";
-import { decryptGcm, encryptGcm, NONCE_BYTES, TAG_BYTES } from "../../os/aes-gcm.ts";
 
 /** Version of the header and the encryption. A node supports exactly one, and reports peers that use another. */
 export const WIRE_VERSION = 1;
@@ -26,9 +25,11 @@ export const WIRE_VERSION = 1;
 export const ENCRYPTION_OVERHEAD_BYTES = 60;
 
 const HEADER_BYTES = 44;
+const TAG_BYTES = 16;
 const MAGIC = 0x53;
 const CLUSTER_BYTES = 8;
 const SESSION_BYTES = 8;
+const GCM_OPTIONS = { authTagLength: TAG_BYTES };
 
 /**
  * How far a datagram may lag behind the sender's newest: covers a bulk transfer on one link and heartbeats on a slow
@@ -148,12 +149,11 @@ export class DatagramCipher {
     header.writeUInt32BE(to, 16);
     writeUint64(header, this.#counter, 36);
 
-    const bytes = Buffer.allocUnsafe(ENCRYPTION_OVERHEAD_BYTES + plain.length);
-    bytes.set(header);
-    const output = bytes.subarray(HEADER_BYTES, -TAG_BYTES);
-    const tag = bytes.subarray(-TAG_BYTES);
-    encryptGcm({ key: this.#key, nonce: nonceOf(header), header, input: plain, output, tag });
-    return bytes;
+    const cipher = createCipheriv("aes-256-gcm", this.#key, nonceOf(header), GCM_OPTIONS);
+    cipher.setAAD(header);
+    const body = cipher.update(plain);
+    cipher.final();
+    return Buffer.concat([header, body, cipher.getAuthTag()]);
   }
 
   /**
@@ -270,18 +270,31 @@ function generationMask(session: Buffer, incarnation: Incarnation): number {
 }
 
 function decryptWithAny(bytes: Buffer, keys: readonly Buffer[]): Uint8Array | undefined {
-  const header = bytes.subarray(0, HEADER_BYTES);
-  const input = bytes.subarray(HEADER_BYTES, -TAG_BYTES);
-  const tag = bytes.subarray(-TAG_BYTES);
-  // Not from the pool, all of which would travel to the main thread with a message.
-  const output = Buffer.allocUnsafeSlow(input.length);
-  for (const key of keys) if (decryptGcm({ key, nonce: nonceOf(header), header, input, output, tag })) return output;
+  for (const key of keys) {
+    const plain = decryptWith(bytes, key);
+    if (plain !== undefined) return plain;
+  }
   return undefined;
+}
+
+function decryptWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
+  const header = bytes.subarray(0, HEADER_BYTES);
+  const end = bytes.length - TAG_BYTES;
+  const decipher = createDecipheriv("aes-256-gcm", key, nonceOf(header), GCM_OPTIONS);
+  decipher.setAAD(header);
+  decipher.setAuthTag(bytes.subarray(end));
+  const plain = decipher.update(bytes.subarray(HEADER_BYTES, end));
+  try {
+    decipher.final();
+  } catch {
+    return undefined;
+  }
+  return plain;
 }
 
 /** 96 bits: zeroes and the counter. The key belongs to one session, so no nonce is used twice with it. */
 function nonceOf(header: Buffer): Buffer {
-  const nonce = Buffer.allocUnsafe(NONCE_BYTES);
+  const nonce = Buffer.allocUnsafe(12);
   for (let at = 0; at < nonce.length; at += 1) nonce[at] = at < 4 ? 0 : (header[32 + at] ?? 0);
   return nonce;
 }
