@@ -6,7 +6,7 @@
 //
 // Source: "PID" in "Control Group v2", and "Process Number Controller", in the kernel's admin guide.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isAgentError } from "../../sdk/errors.ts";
 import { tryOrUndefined } from "./best-effort.ts";
@@ -41,7 +41,8 @@ export function noteFailedCall(error: unknown): void {
 }
 
 function readKernelFile(path: string): string | undefined {
-  return tryOrUndefined(() => readFileSync(path, "latin1"));
+  // Each probe comes here, and several of the files are usually missing. An exception costs more than this check.
+  return existsSync(path) ? tryOrUndefined(() => readFileSync(path, "utf8")) : undefined;
 }
 
 /** This process's control group for the controller `pids`, and the ancestors of that group. */

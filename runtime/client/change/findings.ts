@@ -25,12 +25,14 @@ import { stopRetryEdits } from "../../services/controller/fencing/stop-retries.t
 import { type Uncertain, uncertainFacts } from "../../services/controller/maintenance/resumed.ts";
 import { historyPath } from "../../services/controller/status/history.ts";
 import { UNCLEAN } from "../../services/controller/status/node-states.ts";
+import { MAX_REQUESTS } from "../../services/executor/requests.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { currentDigests, readCluster } from "../../services/scheduler/read.ts";
 
 /** Three times the default timeout of a monitor. */
 const PROBE_TIMEOUT_MS = 60_000;
-const CONCURRENT_PROBES = 16;
+/** Requests that are sent together share their messages. A node refuses more than MAX_REQUESTS, so room is left. */
+const CONCURRENT_PROBES = MAX_REQUESTS - 16;
 
 const RESULTS: Readonly<Record<string, number>> = { stopped: OCF.notRunning, running: OCF.ok, promoted: OCF.promoted };
 const DIGESTS = ["op-digest", "op-force-restart", "op-restart-digest", "op-secure-params", "op-secure-digest"];

@@ -201,7 +201,11 @@ function changeAt(
 ): Element | undefined {
   const step = path[depth];
   if (step === undefined) return change(target);
-  const at = indexOfChild(target.children, step.name, step.id);
+  // A removal shifts the positions, so each of a series would build an index for a single lookup.
+  const isRemoved = !create && depth === path.length - 1;
+  const at = isRemoved
+    ? target.children.findIndex(({ name, attributes }) => name === step.name && attributes["id"] === step.id)
+    : indexOfChild(target.children, step.name, step.id);
   const child = target.children[at];
   if (child === undefined && !create) return target;
   const next = changeAt(child ?? element(step.name, { id: step.id }), path, create, change, depth + 1);

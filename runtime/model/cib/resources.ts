@@ -236,9 +236,17 @@ export function readPrimitives(configuration: Configuration): ConfiguredResource
   return readResources(configuration).flatMap(primitivesOf);
 }
 
+/** The top-level resource of each primitive. */
+const topsByPrimitive = memoize(({ children }: Element) => {
+  const tops = new Map<string, Element>();
+  for (const top of children.filter(isResource))
+    for (const id of primitiveIds(top)) if (!tops.has(id)) tops.set(id, top);
+  return tops;
+});
+
 export function readPrimitive(configuration: Configuration, id: string): ConfiguredResource | undefined {
-  const tops = readResources(configuration, (top) => primitiveIds(top).includes(id));
-  return tops.flatMap(primitivesOf).find((primitive) => primitive.id === id);
+  const top = topsByPrimitive(resourcesOf(configuration)).get(id);
+  return top && primitivesOf(readResource(configuration, top)).find((primitive) => primitive.id === id);
 }
 
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */

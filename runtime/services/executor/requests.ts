@@ -161,8 +161,13 @@ export class Requests {
   /** The resource's state. For a globally unique clone, that of an active instance if there is one. */
   #instanceOf(resource: string): ResourceState | undefined {
     const { resources } = this.#deps;
-    const instances = [...resources.values()].filter(({ id }) => id === resource || baseId(id) === resource);
-    return instances.find(({ active }) => active) ?? instances[0];
+    const own = resources.get(resource);
+    if (own?.active) return own;
+
+    const instances = [...resources.values()].filter(
+      ({ id }) => id[resource.length] === ":" && baseId(id) === resource,
+    );
+    return instances.find(({ active }) => active) ?? own ?? instances[0];
   }
 
   #abort(pending: PendingRequest, code: ErrorCode, reason: string, nowMs: number): void {
