@@ -35,7 +35,11 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
   const next = resourcePlaces(after);
   if (old === next) return [];
 
+  const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
   const active = activeServices(before);
+  const isKept = (id: string): boolean => next.has(id) && isCloned(old, id) === isCloned(next, id);
+  if (active.every(({ resources }) => resources.every(isKept))) return [];
+
   const unstoppable = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
   const unstoppableWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
     active.flatMap(({ node, offline, resources: all }) => {
@@ -45,7 +49,6 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
 
   const renamed = unstoppableWhere((id) => !next.has(id)).length === 0 ? new Set() : renamedIds(before, after);
   const isRemoved = (id: string): boolean => old.has(id) && !next.has(id);
-  const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
   const runsTwice = (id: string): boolean => active.filter(({ resources }) => resources.includes(id)).length > 1;
 
   // Surplus: a former clone that still runs on several nodes.

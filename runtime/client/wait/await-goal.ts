@@ -2,6 +2,7 @@
 // decides that the wait has succeeded or failed.
 
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import { sharedWith } from "../../kernel/cib/element.ts";
 import { hasCode, SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
@@ -48,7 +49,8 @@ export async function awaitGoal(
 async function observe(connection: Connection, verdict: Verdict, goal: Goal): Promise<Result> {
   try {
     const params = goal.kind === "shut-down" ? {} : { pending: true };
-    const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    const received = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    const report = { ...received, cib: sharedWith(verdict.lastCib, received.cib) };
     return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now(), report.pending);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;

@@ -5,7 +5,7 @@
 // change, both before the cluster has acted on it. `now` is the latest snapshot.
 
 import { failedFences } from "../../advice/checks/nodes.ts";
-import { childNamed, sameElement } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
@@ -85,6 +85,11 @@ export class Verdict {
       this.#observationMs = STABLE_MS;
   }
 
+  /** The CIB of the last snapshot that was judged. */
+  get lastCib(): Element {
+    return this.#last.cib;
+  }
+
   /** The incidents since the last call, including those that the cluster recovers from. */
   takeNotices(): string[] {
     return this.#notices.splice(0);
@@ -113,12 +118,13 @@ export class Verdict {
     if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
 
     const { judged, watched } = this.#scope;
-    if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
+    if (this.#observationMs < STABLE_MS && judged.some((id) => isActivating(now, id))) this.#observationMs = STABLE_MS;
 
     const inFlight = new Set(pending?.resources.map((id) => now.primitiveOf(id)));
-    const isBusy = (id: string) =>
-      pending?.complete === false || inFlight.has(id) || hasWork(now, id) || awaitsOwner(now, id);
-    if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
+    const isInFlight = (id: string) => pending?.complete === false || inFlight.has(id);
+    const isBusy = (id: string) => isInFlight(id) || hasWork(now, id) || awaitsOwner(now, id);
+    // The first test needs no plan.
+    if (judged.some(isInFlight) || judged.some(isBusy)) return this.#busy(pendingText(now, judged));
     const [rollout] = this.#rollouts(now, "running");
     if (rollout !== undefined) return this.#busy(rollout.text);
 

@@ -55,6 +55,16 @@ export function withChildren(parent: Element, children: readonly Element[]): Ele
   return same ? parent : { name: parent.name, attributes: parent.attributes, children };
 }
 
+/** `later`, with each subtree that `earlier` has too taken from there. What was derived from it is then reused. */
+export function sharedWith(earlier: Element | undefined, later: Element): Element {
+  if (earlier === undefined || earlier === later) return later;
+  const children = later.children.map((child, at) => {
+    const known = earlier.children[at];
+    return sharedWith(sameKey(child, known) ? known : childWith(earlier, child.name, child.attributes["id"]), child);
+  });
+  return withChildren(earlier.name === later.name && sameAttributes(earlier, later) ? earlier : later, children);
+}
+
 /** Deep equality. */
 export function sameElement(a: Element, b: Element): boolean {
   return a === b || (a.name === b.name && sameAttributes(a, b) && sameElements(a.children, b.children));
