@@ -8,7 +8,7 @@
 // (services/start-records/). Without that record, the node would not know that the resource may run.
 
 import { createHash, randomUUID } from "node:crypto";
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
@@ -16,7 +16,7 @@ import { isOurs } from "../../os/processes/marks.ts";
 import { bootId } from "../../os/processes/proc.ts";
 import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { instanceFileName } from "../capabilities/instance-file.ts";
-import { openStateStore } from "../capabilities/state.ts";
+import { openStateStore, overwrite } from "../capabilities/state.ts";
 import { openStartRecords } from "./started.ts";
 
 /**
@@ -59,8 +59,9 @@ export class BootMemory {
   /** Copies a changed state file if it has a start record, and deletes the copy otherwise. Never throws. */
   copy(instance: string, values: ReadonlyMap<string, string>): void {
     const file = fileOf(this.#directory, instance);
-    if (values.has(STARTED_KEY)) this.#write(file, JSON.stringify(Object.fromEntries(values)));
-    else tryOrUndefined(() => this.#isSafe() && rmSync(file, { force: true }));
+    const text = JSON.stringify(Object.fromEntries(values));
+    if (!values.has(STARTED_KEY)) tryOrUndefined(() => this.#isSafe() && rmSync(file, { force: true }));
+    else if (!(this.#isSafe() && existsSync(file) && overwrite(file, text))) this.#write(file, text);
   }
 
   /** The resources that may run, according to the copies. */

@@ -151,7 +151,7 @@ const PAGE_BYTES = 4_096;
  * Overwrites a short file in place, padded with spaces, and returns false on failure. This avoids a rename, after which
  * ext4 would flush the file, and the next change would block.
  */
-function overwrite(file: string, text: string): boolean {
+export function overwrite(file: string, text: string): boolean {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(file, "r+");
