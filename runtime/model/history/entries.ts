@@ -108,7 +108,8 @@ export function changedHistories(earlier: Element | undefined, nodeState: Elemen
   return before === after ? [] : after.filter((child, at) => child !== before[at] && child.name === "lrm_resource");
 }
 
-function historyList(nodeState: Element | undefined): Element | undefined {
+/** The lrm_resources element of a node_state. */
+export function historyList(nodeState: Element | undefined): Element | undefined {
   return childNamed(childNamed(nodeState, "lrm"), "lrm_resources");
 }
 

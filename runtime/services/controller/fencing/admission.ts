@@ -17,7 +17,7 @@ import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
 import { hasDoubts, type Restart, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
 import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn, isHeldByMaintenance } from "../../../model/fencing/waits.ts";
-import { entriesOf, historiesOf, isLastFailure } from "../../../model/history/entries.ts";
+import { entriesOf, historyList, isLastFailure } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import { unfencingTasks } from "../../fencer/storage-fencing.ts";
@@ -50,6 +50,7 @@ const asksToStop = memoize((state: Element) =>
 /** Whether a stop has failed, and no later one has succeeded. */
 function isFailedStop(history: Element): boolean {
   const isStop = ({ attributes }: Element) => attributes["operation"] === "stop";
+  if (history.name !== "lrm_resource") return false;
   if (!history.children.some((entry) => isLastFailure(entry) && isStop(entry))) return false;
 
   const last = entriesOf(history).at(-1);
@@ -155,7 +156,7 @@ export class Admission {
   #failedStopsIn(id: NodeId, state: Element): readonly Element[] {
     const failedStops = this.#failedStops.get(id) ?? incrementalFilter(isFailedStop);
     this.#failedStops.set(id, failedStops);
-    return failedStops(historiesOf(state));
+    return failedStops(historyList(state)?.children ?? []);
   }
 
   get #members(): readonly ViewMember[] {
