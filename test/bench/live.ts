@@ -10,6 +10,7 @@ import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { raisePriority } from "../../runtime/os/scheduling-priority.ts";
 import { type Cluster, configuration, pairs } from "../lab/cluster.ts";
+import { forgetBoot } from "../lab/lost-machine.ts";
 import { reportPaired } from "./against.ts";
 import { reportComparison } from "./comparison.ts";
 import { percentile } from "./figures.ts";
@@ -105,6 +106,8 @@ async function measure(
     return cluster.powerOff(first.node);
   };
   await phase({ name: "coordinator dies", act: cut, watched, running: resources, online: 2 });
+  // Otherwise it would return as from a crash of its process, and rightly report its services as failed.
+  forgetBoot(first.node);
   await phase({
     name: "it rejoins",
     act: async () => cluster.start(first.node),
