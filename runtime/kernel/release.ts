@@ -62,4 +62,6 @@ export const FEATURES = {
   journals: 9,
   /** A node has `ctx.network`, and its ip-address saves routes as objects. */
   networkCapability: 9,
+  /** A node writes the files and credentials of a resource, and keeps them from its agent. */
+  ownedFiles: 9,
 } as const;

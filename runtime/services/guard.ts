@@ -16,6 +16,7 @@ import { nodeState } from "../model/cib/status-section.ts";
 import { BOOT } from "../model/fencing/boots.ts";
 import { RESTART } from "../model/fencing/restarts.ts";
 import { FENCE_WAITS } from "../model/fencing/waits.ts";
+import { refusedFiles } from "../model/files/rules.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { holdOf } from "../model/records/cluster-stop.ts";
@@ -66,6 +67,8 @@ function guardConfiguration(
     return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
   const deletion = refusedDeletion(previous, next);
   if (deletion !== undefined) return deletion;
+  const ofFiles = refusedFiles(next);
+  if (ofFiles !== undefined) return ofFiles;
 
   // Safety records belong to node ids, so first restore any missing <node>. Prefer the roster to this node's file: a
   // node that only the file names would be fenced once it is listed.

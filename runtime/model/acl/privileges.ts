@@ -22,7 +22,7 @@ import { markedPartial } from "./partial.ts";
 import { spreadsOption } from "./privileged-options.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
-import { spreadsSecretReference } from "./secret-references.ts";
+import { spreadsFile, spreadsSecretReference } from "./secret-references.ts";
 import { type Denial, deniedWrite, siblingKeys } from "./writes.ts";
 
 /** The elements of the configuration that also occur in the status. */
@@ -298,6 +298,7 @@ export function mentions(text: string, names: ReadonlySet<string>): string[] {
 
 function spreadSetting(before: Element, after: Element): string | undefined {
   if (spreadsSecretReference(before, after)) return "a secret reference";
+  if (spreadsFile(before, after)) return "a file or credential";
   if (spreadsOption("compare-paths", before, after)) return "a path to compare (compare-paths)";
   return spreadsOption("remote-grants", before, after) ? "a grant for an agent (remote-grants)" : undefined;
 }

@@ -11,6 +11,7 @@ import { isAgentError, OCF_EXIT_CODES } from "../../../sdk/errors.ts";
 import type { AgentErrorCode } from "../../../sdk/mod.ts";
 import { renamesOf, withFormerNames } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
+import { changedNodeParameters } from "../../model/files/parameters.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
@@ -260,7 +261,8 @@ async function changedNames(
     // An unchanged reference is no change, even if the instance has an older, pinned value of the secret.
     const isKept = (name: string) => name in configured && configured[name] === call.parameters[name];
     const names = Object.keys(schema.properties).filter((name) => !isKept(name));
-    return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
+    const ofAgent = names.filter((name) => !isDeepStrictEqual(values[name], params[name]));
+    return [...ofAgent, ...changedNodeParameters(call.parameters, configured)].sort();
   } catch {
     return [];
   }

@@ -1,6 +1,7 @@
 // Checks the parameters that a configuration gives to an agent or device against those that it declares.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { isNodeParameter } from "../../model/files/parameters.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { BLOT, embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
 import type { Diagnostic, Diagnostics, Place } from "../../model/validate/diagnostic.ts";
@@ -61,7 +62,7 @@ export async function checkParameters(
         const { name: written = "", value = "", id } = pair.attributes;
         const name = canonical?.(written) ?? written;
         const where: Place = { parent: at, name: "nvpair", id };
-        if (name === "" || isOther(name)) continue;
+        if (name === "" || isNodeParameter(name) || isOther(name)) continue;
 
         given.add(name);
         if (!names.includes(name)) {

@@ -6,6 +6,7 @@ import { isAbsolute, join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { embeddedPasswords } from "../../model/embedded-passwords.ts";
+import { isNodeParameter } from "../../model/files/parameters.ts";
 import { referencedSecret } from "../../model/records/cluster-secrets.ts";
 import { isDistinctive, PACEMAKER_SECRET } from "../../model/secrets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
@@ -33,8 +34,10 @@ export type SecretLookup =
 export type ReadSecret = (name: string, owner: string) => Promise<SecretLookup>;
 
 export interface ResolvedParameters<Value> {
-  /** The parameters, with each reference replaced by its secret. */
+  /** The agent's parameters, with each reference replaced by its secret. */
   readonly given: Readonly<Record<string, Value | string>>;
+  /** The same for the parameters that the node acts on itself (model/files/parameters.ts). Absent without any. */
+  readonly ofNode?: Readonly<Record<string, Value | string>>;
   /** What to redact: the referenced values, and the passwords that are embedded in any value, as in a URL. */
   readonly secrets: readonly string[];
 }
@@ -91,7 +94,12 @@ export function withSecrets<Value>(
 
   const referenced = [...secrets.values()].flatMap((secret) => secret || []);
   const embedded = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
-  return { given: Object.fromEntries(values), secrets: [...referenced, ...embedded.filter(isDistinctive)] };
+  const ofNode = values.filter(([name]) => isNodeParameter(name));
+  return {
+    given: Object.fromEntries(values.filter(([name]) => !isNodeParameter(name))),
+    ...(ofNode.length > 0 && { ofNode: Object.fromEntries(ofNode) }),
+    secrets: [...referenced, ...embedded.filter(isDistinctive)],
+  };
 }
 
 export function formatMissing(name: string, problem: string): string {

@@ -18,6 +18,7 @@ import {
   STATUS,
 } from "../../model/history/entries.ts";
 import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
+import { appliesAtStart } from "../../model/files/parameters.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import { PROGRESS } from "../../model/history/stop-rules.ts";
@@ -128,7 +129,7 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
   if (restart !== undefined && operation.intervalMs === 0) {
     const names = restart.split(" ");
     attributes["op-force-restart"] = ` ${restart} `;
-    attributes["op-restart-digest"] = digestOf((name) => names.includes(name));
+    attributes["op-restart-digest"] = digestOf((name) => names.includes(name) || appliesAtStart(name));
   }
   if (secret !== undefined) {
     const names = secret.split(" ");

@@ -3,6 +3,7 @@
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
+import { appliesAtStart } from "../../../model/files/parameters.ts";
 import { digestText, filterForDigest, metaName } from "../../../model/history/digest-text.ts";
 import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
@@ -155,7 +156,7 @@ function callDigest(definitions: Definitions, call: Call, names: string | undefi
   const known = parameters === primitive.parameters ? primitive.digests : [];
   for (const digest of known) if (digest.timeoutMs === timeoutMs && digest.names === names) return digest.value;
 
-  const counts = names === undefined ? undefined : (name: string) => isListed(names, name);
+  const counts = names === undefined ? undefined : (name: string) => isListed(names, name) || appliesAtStart(name);
   const value = digestOf(definitions, digestedValues(call), counts);
   known.push({ timeoutMs, names, value });
   return value;

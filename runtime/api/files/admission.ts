@@ -1,0 +1,143 @@
+// Admits a change of files, by whatever command it comes. Their contents go to the disk of every member first, and the
+// agent of each service checks them on one node, which then has its old files again.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { ChangeOutcome } from "../../kernel/messages.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
+import { prerequisitesOf } from "../../model/dependencies.ts";
+import { changedFiles, type ResourceFile } from "../../model/files/configured.ts";
+import { isFileParameter } from "../../model/files/parameters.ts";
+import { refusedFiles } from "../../model/files/rules.ts";
+import { isAnyWithin, qualified } from "../../model/records/preflight/suppliers.ts";
+import { surveyOf } from "../../model/records/preflight/surveys.ts";
+import { identityOf, presencesIn, startMeta, type Target, targetsOn } from "../../model/records/preflight/targets.ts";
+import { definitionOn, primitivesById } from "../../model/records/preflight.ts";
+import type { FileReplica } from "../../node/files/replica.ts";
+import type { NodeHost } from "../../node/node-host.ts";
+import { momentNow } from "../../os/time-zone.ts";
+
+interface Member {
+  readonly id: NodeId;
+  readonly name: string;
+}
+
+export interface FileAdmissionDeps {
+  readonly host: Pick<NodeHost, "standing" | "rpc">;
+  readonly config: { readonly nodes: readonly Member[] };
+  readonly contents: Pick<FileReplica, "read">;
+}
+
+interface Change {
+  readonly before: Element;
+  readonly after: Element;
+  readonly moment: Moment;
+}
+
+/** A node on which a resource's new files can be tried. */
+interface Site extends Member {
+  readonly target: Target;
+  readonly isRunning: boolean;
+}
+
+/** An operator waits, and a second node is asked only if the first cannot tell. */
+const MAX_STANDBYS = 2;
+
+const refusal = (code: string, reason: string): ChangeOutcome => ({ outcome: "refused", code, reason });
+
+function membersOf({ host, config }: FileAdmissionDeps): Member[] {
+  return config.nodes.filter(({ id }) => host.standing?.view.members.some((member) => member.id === id));
+}
+
+/** A file would replace what a service writes itself, according to the nodes' surveys. */
+function dataProblem(files: readonly ResourceFile[], members: readonly Member[], { before, moment }: Change) {
+  for (const resource of primitivesById(configurationAt(before, moment)).values()) {
+    const locations = members.flatMap(({ name }) => surveyOf(before, resource, name, moment)?.data ?? []);
+    const directories = locations.flatMap(({ path, realPath = path }) => [path, realPath]);
+    const file = directories.length === 0 ? undefined : files.find(({ path }) => isAnyWithin([path], directories));
+    if (file !== undefined) return `${file.resource} cannot own ${file.path}: it is among the data of ${resource.id}.`;
+  }
+  return undefined;
+}
+
+async function storageProblem(deps: FileAdmissionDeps, files: readonly ResourceFile[]): Promise<string | undefined> {
+  for (const { path, digest } of files) {
+    const [content] = await deps.contents.read([digest]);
+    if (content === undefined)
+      return `No member has this version of ${path}: it is from another cluster, or was replaced more than 30 days ago. Use "systole file set".`;
+  }
+
+  const digests = [...new Set(files.map(({ digest }) => digest))];
+  const staging = membersOf(deps).map(async ({ id, name }) => {
+    const { problem } = (await deps.host.rpc.call(id, "stageFiles", { digests })) ?? { problem: "It did not respond." };
+    return problem === undefined ? [] : `${name} has not stored the files. ${problem}`;
+  });
+  return (await Promise.all(staging)).flat().join(" ") || undefined;
+}
+
+/** Standbys first, and then one node that runs the service. Nothing is written in maintenance. */
+function sitesFor(resource: string, members: readonly Member[], { before, after, moment }: Change): Site[] {
+  const sites = members.flatMap((member) => {
+    const target = targetsOn(after, member.name, moment).get(resource);
+    const presence = presencesIn(findNodeState(before, member.name)).get(resource) ?? "stopped";
+    const isUsable = target !== undefined && !target.isPaused && presence !== "unsettled";
+    return isUsable ? { ...member, target, isRunning: presence !== "stopped" } : [];
+  });
+  const standbys = sites.filter(({ isRunning }) => !isRunning).slice(0, MAX_STANDBYS);
+  return [...standbys, ...sites.filter(({ isRunning }) => isRunning).slice(0, 1)];
+}
+
+/**
+ * Resolves with the service's objection, "accepted", or undefined if this node cannot tell. An objection counts only if
+ * the node's present files pass, because the service may be broken there anyway, or is still being set up.
+ */
+async function tryOn(site: Site, { host }: FileAdmissionDeps, { after, moment }: Change) {
+  const { target, name, isRunning } = site;
+  const primitives = primitivesById(configurationAt(after, moment));
+  const suppliers = isRunning ? [] : [...prerequisitesOf(after, target.resource.id)];
+  const absent = suppliers.flatMap((id) => primitives.get(id) ?? []).map((one) => definitionOn(after, one, name, moment));
+
+  const check = async (parameters: Iterable<[string, string]>) => {
+    const call = { resource: identityOf(target), meta: startMeta(after, target.resource, name), isRunning };
+    const finding = await host.rpc.call(site.id, "tryFiles", { ...call, parameters: Object.fromEntries(parameters) });
+    return finding && qualified(finding, absent);
+  };
+
+  const result = await check(target.parameters);
+  if (result?.state !== "not-ready") return result?.state === "ready" ? "accepted" : undefined;
+
+  const present = await check([...target.parameters].filter(([parameter]) => !isFileParameter(parameter)));
+  return present === undefined || present.state === "not-ready" ? undefined : { objection: result.reason };
+}
+
+async function trialProblem(resource: string, deps: FileAdmissionDeps, change: Change): Promise<string | undefined> {
+  for (const site of sitesFor(resource, membersOf(deps), change)) {
+    const verdict = await tryOn(site, deps, change);
+    if (verdict === "accepted") return undefined;
+    if (verdict !== undefined) return `${resource} refuses the new files on ${site.name}: ${verdict.objection}`;
+  }
+  return undefined;
+}
+
+/** The refusal, or undefined if the change may go to the coordinator. `force` skips the trial. */
+export async function refuseFiles(deps: FileAdmissionDeps, before: Element, after: Element, force: boolean) {
+  // The coordinator applies the same rules, but a trial writes before it is asked.
+  const broken = refusedFiles(after);
+  if (broken !== undefined) return refusal("protected", broken);
+
+  const files = changedFiles(before, after);
+  if (files.length === 0) return undefined;
+  if (deps.host.standing?.primary !== true) return refusal("no-quorum", "Files cannot be changed without quorum.");
+
+  const change = { before, after, moment: momentNow() };
+  const ofData = dataProblem(files, membersOf(deps), change);
+  if (ofData !== undefined) return refusal("file-refused", ofData);
+  const ofStorage = await storageProblem(deps, files);
+  if (ofStorage !== undefined) return refusal("file-unstored", ofStorage);
+
+  const resources = force ? [] : [...new Set(files.map(({ resource }) => resource))];
+  const objection = (await Promise.all(resources.map((id) => trialProblem(id, deps, change)))).find(Boolean);
+  return objection === undefined ? undefined : refusal("file-refused", objection);
+}

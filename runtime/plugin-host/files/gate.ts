@@ -1,0 +1,35 @@
+// Loads the code for files only on a node that has some, because every module costs an idle node memory.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { isNodeParameter } from "../../model/files/parameters.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import type { StartRecords } from "../../services/start-records/records.ts";
+import type { InstallerDeps } from "./installer.ts";
+import type { ResourceFiles } from "./resource-files.ts";
+
+export class FilesGate {
+  readonly #deps: InstallerDeps;
+  readonly #records: () => Pick<StartRecords, "of" | "resources">;
+  #files: Promise<ResourceFiles> | undefined;
+  /** Settles when the files that a crash has left half replaced are back. No service starts before. */
+  readonly recovered: Promise<unknown>;
+
+  constructor(deps: InstallerDeps, records: () => Pick<StartRecords, "of" | "resources">) {
+    this.#deps = deps;
+    this.#records = records;
+    const hasWritten = existsSync(join(deps.stateDirectory, "files", "written.json"));
+    // A failure is reported by the next call for a resource with files, which tries again.
+    this.recovered = Promise.allSettled([hasWritten && this.#load().then((files) => files.recover())]);
+  }
+
+  /** Undefined for a call without files and credentials. */
+  for({ parameters }: Pick<AgentCall, "parameters">): Promise<ResourceFiles> | undefined {
+    return Object.keys(parameters).some(isNodeParameter) ? this.#load() : undefined;
+  }
+
+  #load(): Promise<ResourceFiles> {
+    this.#files ??= import("./resource-files.ts").then(({ ResourceFiles }) => new ResourceFiles(this.#deps, this.#records()));
+    return this.#files;
+  }
+}

@@ -1,0 +1,14 @@
+// Schemas of the contents of the cluster's files, as nodes exchange them.
+
+import * as Type from "typebox";
+import { DIGEST_PATTERN, MAX_FILE_BYTES, SALT_BYTES } from "../../model/files/parameters.ts";
+
+export const MAX_CONTENT_BYTES = MAX_FILE_BYTES + SALT_BYTES;
+/** A trial writes the files, and runs the agent's check twice. */
+export const TRIAL_TIMEOUT_MS = 45_000;
+
+export const digestSchema = Type.String({ pattern: DIGEST_PATTERN });
+export const contentSchema = Type.Refine(
+  Type.Unsafe<Uint8Array>({}),
+  (value) => value instanceof Uint8Array && value.length <= MAX_CONTENT_BYTES,
+);
