@@ -47,6 +47,7 @@ import {
 } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
 import { FencingMemoryFile } from "./node/fencing/memory-file.ts";
+import { startFileService } from "./node/files/service.ts";
 import { restoreRecords } from "./node/lost-records.ts";
 import { clusterView, createMachine, type NodeStart } from "./node/machine.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
@@ -382,6 +383,7 @@ async function assemble(
     bootMemory,
     ocfParameters: (call, context) => remotes.containerParameters(call, context),
     readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
+    readContents: (owned) => contents.read(owned.map(({ digest }) => digest)),
     storedSecrets: (name) => clusterSecrets.replica.revisions(name),
   });
   closers.push(() => plugins.close());
@@ -422,13 +424,14 @@ async function assemble(
   });
 
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
-  closers.push(clusterSecrets.close);
+  const { contents, close: closeContents } = startFileService(host, plugins, config.stateDirectory);
+  closers.push(clusterSecrets.close, closeContents);
 
   const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
-  const served = { ...shared, observers, host, plugins, redactor, network, config, identity, log, audit };
+  const served = { ...shared, observers, host, plugins, redactor, network, config, identity, log, audit, contents };
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
   const reporting = await attachObservers({ ...start, ...served, ...remotes, machine, secrets, report });

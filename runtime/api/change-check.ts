@@ -83,7 +83,7 @@ export class ChangeCheck {
   }
 }
 
-function mayAffectAgents(edit: CibEdit): boolean {
+export function mayAffectAgents(edit: CibEdit): boolean {
   if (edit.edit === "replace-configuration") return true;
   const [top, section] = edit.edit === "put" ? [...edit.parent, edit.element] : edit.path;
   return top?.name === "configuration" && (section === undefined || CHECKED_SECTIONS.includes(section.name));

@@ -7,13 +7,16 @@ import { stepsOfReport } from "../advice/status/status-of-report.ts";
 import { recordedWho } from "../client/caller.ts";
 import { membershipOf } from "../client/cluster/membership.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
+import type { ChangeRequest } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
+import { hasNodeParameters } from "../model/files/configured.ts";
 import { mayRunRelease } from "../model/node-releases.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { twoNodesProblems } from "../model/two-nodes.ts";
@@ -24,6 +27,7 @@ import { watchdogTimeoutProblems } from "../model/watchdog-timeout.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
+import type { FileReplica } from "../node/files/replica.ts";
 import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { collectActivity } from "../node/rpc/activity.ts";
@@ -54,8 +58,9 @@ import { AgentChanges } from "./agent-changes.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { alertProgramProblems } from "./alert-check.ts";
 import { withBoothAsAgent } from "./booth-access.ts";
-import { ChangeCheck } from "./change-check.ts";
+import { ChangeCheck, mayAffectAgents } from "./change-check.ts";
 import { fencingBoard } from "./fencing-board.ts";
+import { fileHandlers } from "./files/handlers.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
 import { nodeAddressProblems } from "./node-addresses.ts";
@@ -73,6 +78,7 @@ export interface NodeApiDeps extends StatusDeps {
   readonly reporting: Reporting;
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value" | "values">;
+  readonly contents: Pick<FileReplica, "add" | "read">;
   readonly invitations: () => Promise<Invitations>;
   readonly remoteInvitations: () => Promise<Pick<RemoteInvitations, "invite" | "revoke">>;
   readonly formation: ViewFormation;
@@ -85,9 +91,10 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
 
   const handlers: ApiHandlers = withAdmission(host, {
     ...readHandlers(deps),
-    ...operatorHandlers(host, config.self.name, check),
+    ...operatorHandlers(host, config.self.name, check, (change, force) => fileRefusal(deps, change, force)),
     ...pluginHandlers(deps),
     ...secretHandlers(deps),
+    ...fileHandlers(deps),
     "agent-request": (request) => {
       if (request.call.verb === "action" || request.call.verb === "reload") refuseWhenStopping(host);
       return handleAgentRequest({ ...deps, findRemote: (node) => findRemoteRoute(host, node) }, request);
@@ -167,6 +174,19 @@ export function withAdmission(host: Pick<NodeHost, "stopping">, handlers: ApiHan
 /** The releases below `FEATURES.acceptingParameters`. Offline and remote nodes count too, and have no level. */
 function hasOlderNodes({ host }: NodeApiDeps): boolean {
   return mayRunRelease(host.cib, /^0\.[0-4]\./);
+}
+
+/** Only a change that touches files or credentials loads their admission. */
+async function fileRefusal(deps: NodeApiDeps, { id, edits }: ChangeRequest, force: boolean) {
+  const { cib, stored } = deps.host;
+  if (!edits.some(mayAffectAgents)) return undefined;
+
+  // A request that is committed already is not refused when it is repeated. The coordinator refuses invalid edits.
+  const edited = stored.recentRequests.some((request) => request.id === id) ? undefined : applyEdits(cib, edits);
+  if (edited?.ok !== true || !hasNodeParameters(edited.cib)) return undefined;
+
+  const { refuseFiles } = await import("./files/admission.ts");
+  return await refuseFiles(deps, { before: cib, after: edited.cib }, { force, hasOlderNodes: hasOlderNodes(deps) });
 }
 
 function pluginHandlers(deps: NodeApiDeps) {

@@ -2,6 +2,7 @@
 
 import { recordedWho } from "../client/caller.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
+import type { ChangeOutcome, ChangeRequest } from "../kernel/messages.ts";
 import { isConfirmation } from "../model/cib/confirmation.ts";
 import { changesOnlyDrbdFences } from "../model/records/drbd/fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
@@ -11,13 +12,15 @@ import type { UntimedEvent } from "../services/node-events.ts";
 import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
+type FileCheck = (change: ChangeRequest, force: boolean) => Promise<ChangeOutcome | undefined>;
+
 /** `node` is this node's name. */
-export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck) {
+export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, checkFiles: FileCheck) {
   return {
     "cib-change": async ({ change, force }, { user }) => {
       const refuseIfStopping = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
       refuseIfStopping();
-      const refusal = force ? undefined : await check.refusal(change);
+      const refusal = (force ? undefined : await check.refusal(change)) ?? (await checkFiles(change, force === true));
       if (refusal !== undefined) return refusal;
 
       // The check may have taken seconds.

@@ -47,6 +47,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["defaults", async () => (await import("./commands/options/command.ts")).defaultsCommand],
     ["alert", async () => (await import("./commands/alert/command.ts")).alertCommand],
     ["ticket", async () => (await import("./commands/ticket/command.ts")).ticketCommand],
+    ["file", async () => (await import("./commands/file/command.ts")).fileCommand],
     ["secret", async () => (await import("./commands/secret/command.ts")).secretCommand],
     ["acl", async () => (await import("./commands/acl/command.ts")).aclCommand],
     ["cib", async () => (await import("./commands/cib/command.ts")).cibCommand],

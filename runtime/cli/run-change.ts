@@ -2,7 +2,7 @@
 
 import type { Change } from "../client/change/change.ts";
 import { formatInterruption } from "../client/change/downtime.ts";
-import type { Applied, ApplyOptions, Impact, Plan, Preview } from "../client/change/types.ts";
+import type { Applied, ApplyOptions, FileDifference, Impact, Plan, Preview } from "../client/change/types.ts";
 import { isVeto } from "../client/change/veto.ts";
 import type { Session } from "../client/session.ts";
 import { childNamed } from "../kernel/cib/element.ts";
@@ -143,19 +143,28 @@ export function refusalData({ denial, veto }: Pick<Preview, "denial" | "veto">) 
 }
 
 export async function renderPreview(io: CliIo, preview: Preview) {
-  const { diff, before, actions, alreadyPlanned, interruptions, isUnknown, problems } = preview;
+  const { diff, before, actions, alreadyPlanned, interruptions, isUnknown, problems, files } = preview;
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {
-    lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(formatInterruption)],
+    lines: [
+      ...changes.lines,
+      ...(files ?? []).flatMap(fileLines),
+      ...(await planLines(preview)),
+      ...interruptions.map(formatInterruption),
+    ],
     data: {
       changes: changes.plain,
       actions,
       alreadyPlanned,
-      ...given({ isUnknown }),
+      ...given({ isUnknown, files }),
       ...refusalData(preview),
       ...(problems.length > 0 && { problems }),
     },
   };
+}
+
+export function fileLines({ path, lines }: FileDifference): string[] {
+  return [`${path}:`, ...lines.map((line) => `  ${line}`)];
 }
 
 export async function planLines({

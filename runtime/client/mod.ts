@@ -29,6 +29,7 @@ import { whatIf } from "./diagnostics/what-if.ts";
 import { explainResource } from "./explain.ts";
 import { deviceOperations } from "./fence-devices.ts";
 import { fencingOperations } from "./fencing.ts";
+import { fileOperations } from "./files/operations.ts";
 import { memberOperations } from "./members.ts";
 import { nodeOperations } from "./nodes/nodes.ts";
 import { stopNode } from "./nodes/stop.ts";
@@ -205,6 +206,7 @@ function bindOperations(session: Session) {
     options: optionOperations(binder),
     alerts: alertOperations(binder),
     secrets: secretOperations(binder),
+    files: fileOperations(binder),
     cib: {
       ...documentOperations(binder),
       ...historyOperations(binder),

@@ -52,6 +52,27 @@ export interface ResourceOptions extends CommonOptions {
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
+/** A file that the cluster keeps on the nodes of a resource. It needs one of `source`, `content` and `base64`. */
+export interface FileOptions {
+  /** A file in or below the directory of the configuration. */
+  readonly source?: string;
+  /** Its text. `"secret:kept"` keeps the content that the cluster has. */
+  readonly content?: string;
+  readonly base64?: string;
+  /** `USER` or `USER:GROUP`. Default: `root:root`. */
+  readonly owner?: string;
+  /** Default: `"0644"`, or `"0600"` for a private file. */
+  readonly mode?: string;
+  /** Treats the content as a secret. Default: true if it has a private key, or is private already. */
+  readonly private?: boolean;
+}
+
+/** Options of a service. */
+export interface ServiceOptions extends ResourceOptions {
+  /** Its files, by their paths on the nodes. */
+  readonly files?: Readonly<Record<string, FileOptions>>;
+}
+
 /** Options of a bundle. */
 export interface BundleOptions<Inner extends string = string> extends CommonOptions {
   readonly image: string;
@@ -165,6 +186,8 @@ type ParametersIn<Plugin> = Plugin extends { readonly parameters: infer Declared
   : Plugin extends { readonly spec: { readonly parameters: { readonly properties: infer Schemas } } }
     ? { readonly [Name in keyof Schemas]?: Written<Schemas[Name]> }
     : Values;
+/** A systemd unit also takes references to secrets, which it gets as credentials. */
+type Credentials = { readonly [Name: `credential:${string}`]: string };
 /** Every fence device also takes the parameters that the cluster reads. */
 type ParametersOfDevice<Name> = Name extends PinnedPlugin
   ? ParametersOf<Name, Devices> & { readonly priority?: Value; readonly [OfTheCluster: `pcmk_${string}`]: Value }
@@ -222,7 +245,7 @@ function named(key: string, agent: string | PinnedPlugin): object {
 export function resource<const Id extends string, Name extends AgentName | PinnedPlugin<"resource-agent">>(
   id: Id,
   agent: Name,
-  ...[parameters, options]: Rest<ParametersOf<Name, Agents>, ResourceOptions>
+  ...[parameters, options]: Rest<ParametersOf<Name, Agents> & Credentials, ServiceOptions>
 ): Part<Id> {
   const part = {
     ...options,

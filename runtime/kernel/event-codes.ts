@@ -181,6 +181,7 @@ export const EVENT_CODES = [
   "drop-in-superseded",
   "not-sandboxed",
   "plugin-ended",
+  "plugin-file-kept",
   "plugin-hangs",
   "plugin-report",
   "plugin-runs",

@@ -12,11 +12,11 @@ export interface Output {
   out(text: string): void;
   err(text: string): void;
   /** Writes to stdout what other programs read, such as XML or a single value. It is escaped only on a terminal. */
-  data(text: string): void;
+  data(content: string | Uint8Array): void;
 }
 
 export interface Streams {
-  writeOut(text: string): void;
+  writeOut(content: string | Uint8Array): void;
   writeErr(text: string): void;
   readonly outIsTerminal: boolean;
 }
@@ -25,7 +25,7 @@ export function outputTo({ writeOut, writeErr, outIsTerminal }: Streams): Output
   return {
     out: (text) => writeOut(escaped(text)),
     err: (text) => writeErr(escaped(text)),
-    data: (text) => writeOut(outIsTerminal ? escaped(text) : text),
+    data: (content) => writeOut(outIsTerminal ? escaped(Buffer.from(content).toString()) : content),
   };
 }
 

@@ -44,6 +44,7 @@ import type { FenceAgents } from "./classes/fence-agents.ts";
 import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
 import { ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
+import { FilesGate } from "./files/gate.ts";
 import { lineByLine } from "./log-lines.ts";
 import { PluginError } from "./plugin-error.ts";
 import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
@@ -55,7 +56,7 @@ import { PinnedCode } from "./trust/pinned-code.ts";
 import { bundleDirectory, openBundleStore } from "./trust/store.ts";
 import { UpdateTests } from "./trust/update-tests.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
-import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
+import type { NodeAccess, PluginHost, PluginHostOptions, PreflightCall } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
@@ -173,7 +174,8 @@ function openAgents(
 ) {
   const source = new PinnedCode(plugins, openBundleStore(bundleDirectory(options.stateDirectory)));
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
-  const calls = new AgentCalls(source, deps, scripts, watches);
+  const files: FilesGate = new FilesGate(options, () => calls.records);
+  const calls: AgentCalls = new AgentCalls(source, deps, scripts, watches, files);
   const pinnedCode = () => calls.records.all().flatMap(([, { code }]) => code ?? []);
 
   const plan: Planners["resource-agent"] = (call) => {
@@ -190,13 +192,18 @@ function openAgents(
   };
   const load = ({ id, type }: ResourceIdentity) =>
     source.load("resource-agent", type, undefined, calls.records.of(id)?.code);
-  return { calls, watches, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
+  return { calls, watches, files, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
 }
 
 /** Opens the checks: the read-only calls of agents, which bypass the executor and the start records. */
 function openChecks(
   instances: InstanceDeps,
-  { plugins, scripts, residency }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource },
+  {
+    plugins,
+    scripts,
+    residency,
+    files,
+  }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource; readonly files: FilesGate },
   agentLog: AgentLog,
   closing: AbortSignal,
 ): Pick<PluginHost, "preflight" | "paths" | "survey" | "findStray"> {
@@ -207,8 +214,15 @@ function openChecks(
     announce(agentLog, call.resource, verb);
     return call;
   };
+  const check = (call: PreflightCall, signal: AbortSignal) => preflights.check(announced("preflight", call), signal);
   return {
-    preflight: (call) => preflights.check(announced("preflight", call), closing),
+    async preflight(call) {
+      const owned = call.files && (await files.for(call));
+      if (owned === undefined) return await check(call, closing);
+      return await (call.files === "round"
+        ? owned.checkInRound(call, closing, check)
+        : owned.checkInTrial(call, closing, check));
+    },
     paths: (call) => preflights.paths(announced("paths", call), closing),
     survey: (call, files) => preflights.survey(announced("survey", call), files, closing),
     findStray: (call) =>
@@ -392,7 +406,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       const plan = (options?.mayDefer ? deferring : planners)[kind](call);
       return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
-    ...openChecks(untracedDeps, { plugins, scripts, residency }, daemons.agentLog, closing.signal),
+    ...openChecks(untracedDeps, { plugins, scripts, residency, files: agents.files }, daemons.agentLog, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,

@@ -14,6 +14,7 @@ import type {
 import type { Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { EventCode } from "../kernel/event-codes.ts";
+import type { OwnedFile } from "../model/files/parameters.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PluginDescription } from "../model/plugins/schema.ts";
 import type { StrayFinding, StrayQuestion } from "../model/records/preflight/strays.ts";
@@ -120,6 +121,8 @@ export interface NodeAccess {
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Reads a secret of the cluster. Without this function, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
+  /** Reads the contents of a resource's files, in their order. Undefined for one that the node cannot get. */
+  readonly readContents?: (files: readonly OwnedFile[], resource: string) => Promise<(Uint8Array | undefined)[]>;
   /** The revisions of a secret of the cluster that this node stores, the current one first. */
   readonly storedSecrets?: (name: string) => readonly { readonly revision: string; readonly value: string }[];
   /** Keeps copies of the state files until the next reboot, in case the state directory is lost. */
@@ -206,6 +209,11 @@ export interface CallInFlight {
 export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters" | "meta"> {
   /** The resource runs here, so the agent's `restartCheck` is called instead. */
   readonly isRunning?: boolean;
+  /**
+   * Lets the check write the resource's files. In a `round`, a standby gets them for good. A `trial` ends with the
+   * former files. Without this, the check sees what is on the disk.
+   */
+  readonly files?: "round" | "trial";
   /** Default: the agent's advice, or 20 s. */
   readonly timeoutMs?: number;
 }

@@ -4,6 +4,7 @@
 import { randomUUID } from "node:crypto";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
+import type { OwnedFile } from "../model/files/parameters.ts";
 import { createdEpochMs } from "../model/records/creations.ts";
 import { UnansweredError } from "../node/remote/link.ts";
 import { nowMs } from "../os/clock.ts";
@@ -159,6 +160,12 @@ export class RemoteCluster implements ClusterReader {
     } catch (error) {
       return error instanceof UnansweredError && last !== undefined ? { secret: last } : { problem: errorText(error) };
     }
+  }
+
+  async readContents(files: readonly OwnedFile[], resource: string): Promise<(Uint8Array | undefined)[]> {
+    const contents: (Uint8Array | undefined)[] = [];
+    for (const { digest } of files) contents.push((await this.#owner.request("content", { resource, digest })).content);
+    return contents;
   }
 
   /** Erases the secrets of a resource, unless it may still run. */

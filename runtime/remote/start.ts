@@ -168,6 +168,7 @@ function openPlugins({ config, port, log, owner, cluster, host }: Parts, audit: 
     ocfParameters: (call, context) =>
       containerParameters(call, context, { config, accessOf, vacate: port.vacate.bind(port) }),
     readSecret: (name, resource) => cluster.readSecret(name, resource),
+    readContents: (files, resource) => cluster.readContents(files, resource),
   });
 }
 

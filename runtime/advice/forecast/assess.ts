@@ -31,6 +31,7 @@ import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { problemParagraph } from "../problem.ts";
+import { editedFileFaults } from "../standbys/edited-files.ts";
 import { failedDrills } from "../standbys/evidence.ts";
 import { problem } from "../table.ts";
 import { unexaminedFaults } from "./assessment/unexamined.ts";
@@ -185,6 +186,7 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
       const text = `${someNames(group.map(({ id }) => id))} would fail to start on ${node}: ${reason}`;
       faults.push({ code: "preflight", node, text, command: commandLine("what-if") });
     }
+    faults.push(...editedFileFaults(report.cib, node, moment));
     yield;
   }
   return faults;

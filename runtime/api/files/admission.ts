@@ -2,17 +2,18 @@
 // agent of each service checks them on one node, which then has its old files again.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
-import { changedFiles, type ResourceFile } from "../../model/files/configured.ts";
-import { isFileParameter } from "../../model/files/parameters.ts";
+import { changedFiles, hasNodeParameters, ownedFiles, type ResourceFile } from "../../model/files/configured.ts";
+import { isFileParameter, parameterOf } from "../../model/files/parameters.ts";
 import { refusedFiles } from "../../model/files/rules.ts";
+import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { isAnyWithin, qualified } from "../../model/records/preflight/suppliers.ts";
-import { surveyOf } from "../../model/records/preflight/surveys.ts";
 import { identityOf, presencesIn, startMeta, type Target, targetsOn } from "../../model/records/preflight/targets.ts";
 import { definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import type { FileReplica } from "../../node/files/replica.ts";
@@ -45,7 +46,11 @@ interface Site extends Member {
 /** An operator waits, and a second node is asked only if the first cannot tell. */
 const MAX_STANDBYS = 2;
 
-const refusal = (code: string, reason: string): ChangeOutcome => ({ outcome: "refused", code, reason });
+const refusal = (code: string, reason: string): ChangeOutcome => ({
+  outcome: "refused",
+  code,
+  reason: reason.slice(0, MESSAGE_LIMITS.textCharacters),
+});
 
 function membersOf({ host, config }: FileAdmissionDeps): Member[] {
   return config.nodes.filter(({ id }) => host.standing?.view.members.some((member) => member.id === id));
@@ -53,8 +58,9 @@ function membersOf({ host, config }: FileAdmissionDeps): Member[] {
 
 /** A file would replace what a service writes itself, according to the nodes' surveys. */
 function dataProblem(files: readonly ResourceFile[], members: readonly Member[], { before, moment }: Change) {
+  const surveys = new LocalData(before, moment);
   for (const resource of primitivesById(configurationAt(before, moment)).values()) {
-    const locations = members.flatMap(({ name }) => surveyOf(before, resource, name, moment)?.data ?? []);
+    const locations = members.flatMap(({ name }) => surveys.surveyOf(resource, name)?.data ?? []);
     const directories = locations.flatMap(({ path, realPath = path }) => [path, realPath]);
     const file = directories.length === 0 ? undefined : files.find(({ path }) => isAnyWithin([path], directories));
     if (file !== undefined) return `${file.resource} cannot own ${file.path}: it is among the data of ${resource.id}.`;
@@ -91,13 +97,15 @@ function sitesFor(resource: string, members: readonly Member[], { before, after,
 
 /**
  * Resolves with the service's objection, "accepted", or undefined if this node cannot tell. An objection counts only if
- * the node's present files pass, because the service may be broken there anyway, or is still being set up.
+ * the present files pass, because the service may be broken there anyway, or is still being set up.
  */
-async function tryOn(site: Site, { host }: FileAdmissionDeps, { after, moment }: Change) {
+async function tryOn(site: Site, { host }: FileAdmissionDeps, { before, after, moment }: Change) {
   const { target, name, isRunning } = site;
   const primitives = primitivesById(configurationAt(after, moment));
   const suppliers = isRunning ? [] : [...prerequisitesOf(after, target.resource.id)];
-  const absent = suppliers.flatMap((id) => primitives.get(id) ?? []).map((one) => definitionOn(after, one, name, moment));
+  const absent = suppliers
+    .flatMap((id) => primitives.get(id) ?? [])
+    .map((one) => definitionOn(after, one, name, moment));
 
   const check = async (parameters: Iterable<[string, string]>) => {
     const call = { resource: identityOf(target), meta: startMeta(after, target.resource, name), isRunning };
@@ -108,7 +116,9 @@ async function tryOn(site: Site, { host }: FileAdmissionDeps, { after, moment }:
   const result = await check(target.parameters);
   if (result?.state !== "not-ready") return result?.state === "ready" ? "accepted" : undefined;
 
-  const present = await check([...target.parameters].filter(([parameter]) => !isFileParameter(parameter)));
+  const presentFiles = ownedFiles(before).filter(({ resource }) => resource === target.resource.id);
+  const others = [...target.parameters].filter(([parameter]) => !isFileParameter(parameter));
+  const present = await check([...others, ...presentFiles.map(parameterOf)]);
   return present === undefined || present.state === "not-ready" ? undefined : { objection: result.reason };
 }
 
@@ -121,11 +131,22 @@ async function trialProblem(resource: string, deps: FileAdmissionDeps, change: C
   return undefined;
 }
 
-/** The refusal, or undefined if the change may go to the coordinator. `force` skips the trial. */
-export async function refuseFiles(deps: FileAdmissionDeps, before: Element, after: Element, force: boolean) {
+/**
+ * For a change whose result has files or credentials: the refusal, or undefined if it may go to the coordinator.
+ * `force` skips the trial.
+ */
+export async function refuseFiles(
+  deps: FileAdmissionDeps,
+  { before, after }: Omit<Change, "moment">,
+  { force, hasOlderNodes }: { readonly force: boolean; readonly hasOlderNodes: boolean },
+): Promise<ChangeOutcome | undefined> {
   // The coordinator applies the same rules, but a trial writes before it is asked.
   const broken = refusedFiles(after);
   if (broken !== undefined) return refusal("protected", broken);
+
+  // A node below `FEATURES.ownedFiles` would start the service without them.
+  if (hasOlderNodes && !hasNodeParameters(before))
+    return refusal("protected", "Files and credentials need release 0.5 on every node. Finish the upgrade first.");
 
   const files = changedFiles(before, after);
   if (files.length === 0) return undefined;

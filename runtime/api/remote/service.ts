@@ -4,6 +4,7 @@
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
+import type { FileReplica } from "../../node/files/replica.ts";
 import type { NodeHost } from "../../node/node-host.ts";
 import type { Observers } from "../../node/observers.ts";
 import { RemoteLinks, type RemoteLinksDeps } from "../../node/remote/links.ts";
@@ -23,6 +24,7 @@ export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps,
   readonly host: NodeHost;
   readonly config: NodeConfig;
   readonly plugins: Pick<PluginHost, "trust">;
+  readonly contents: Pick<FileReplica, "read">;
   readonly observers: Observers;
   readonly redactor: Redactor;
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
@@ -51,6 +53,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     onBug: (error) => host.bug(error),
     emit: (event) => host.emit(event),
     secretValue: (name) => secrets.replica.value(name),
+    content: async (digest) => (await deps.contents.read([digest]))[0],
     replicaAccess: accessOf,
     bundle: async (sha512) => plugins.trust.bundle(sha512) ?? (await host.fetchBundle(sha512)),
     replaceRecord: (resource, expected, value, node) => host.agents.replaceRecord(resource, expected, value, node),

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { ownedFiles } from "../../model/files/configured.ts";
 import { remoteKeyRecords, secretRecords, storedRecords } from "../../model/records/cluster-secrets.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { isUnderWay, keyStateOf } from "../../model/records/roster.ts";
@@ -45,6 +46,8 @@ export interface BackupResult extends BackupSummary {
   readonly omittedRemoteKeys: readonly string[];
   /** The added plugins whose code the backup lacks. */
   readonly omittedPlugins: readonly string[];
+  /** The paths of the files whose contents the backup lacks. */
+  readonly omittedFiles: readonly string[];
   /** The settings of the node's configuration file whose values the backup lacks. */
   readonly omittedSettings: readonly string[];
 }
@@ -66,11 +69,15 @@ export async function backup(
   const keys = passphrase === undefined ? undefined : await fetchKeys(session, cib);
   const { settings } = await session.call("backup-settings", {}, TIMEOUT);
   const bundles = await fetchBundles(session, cib);
+  const files = await fetchFiles(session, cib, keys !== undefined);
 
   // `bundles` is written even if it is empty: 0.4.0 takes a file of version 2 without additions for a damaged one.
-  const additions = { ...given({ settings }), bundles: [...bundles.values()] };
+  const additions = { ...given({ settings, files: files.public }), bundles: [...bundles.values()] };
   const plain = { cluster, node, release, takenEpochMs: Date.now(), snapshot, ...additions };
-  const encrypted = keys && passphrase ? await encryptKeys(keys, plain, passphrase) : undefined;
+  const encrypted =
+    keys && passphrase
+      ? await encryptKeys({ ...keys, ...given({ files: files.private }) }, plain, passphrase)
+      : undefined;
   await writeBackup(resolve(file), { ...plain, ...given({ encrypted }) }, overwrite);
 
   const revisions = new Set(keys?.secrets.map(({ revision }) => revision));
@@ -87,6 +94,7 @@ export async function backup(
     omittedPlugins: readPluginLock(cib).plugins.flatMap(({ name, current }) =>
       bundles.has(current.sha512) ? [] : name,
     ),
+    omittedFiles: files.omitted,
     omittedSettings: keys === undefined ? (settings?.withheld ?? []) : [],
   };
 }
@@ -113,6 +121,21 @@ async function fetchBundles(session: BackupSession, cib: Element): Promise<Reado
     freeCharacters -= bytes.length;
   }
   return bundles;
+}
+
+/** Fetches the contents of the resources' files, in base64. Both lists are undefined if there are no files. */
+async function fetchFiles(session: BackupSession, cib: Element, includesPrivate: boolean) {
+  const found = { public: new Set<string>(), private: new Set<string>() };
+  const omitted: string[] = [];
+  for (const { path, digest, isPrivate } of ownedFiles(cib)) {
+    const isWanted = includesPrivate || !isPrivate;
+    const { content } = isWanted ? await session.call("file-read", { who: session.who, digest }, TIMEOUT) : {};
+    if (content === undefined) omitted.push(path);
+    else found[isPrivate ? "private" : "public"].add(content);
+  }
+
+  const listed = (contents: Set<string>) => (ownedFiles(cib).length === 0 ? undefined : [...contents]);
+  return { public: listed(found.public), private: listed(found.private), omitted };
 }
 
 async function fetchKeys(session: BackupSession, cib: Element): Promise<BackupKeys> {

@@ -17,7 +17,9 @@ import type { Infer } from "../../services/wire/fields.ts";
 import { encryptedSchema } from "./encryption.ts";
 
 const FORMAT = "systole-backup";
-const NEWEST_VERSION = 2;
+const NEWEST_VERSION = 3;
+/** Without files, earlier releases can restore the backup too. */
+const VERSION_WITHOUT_FILES = 2;
 const MAX_BACKUP_BYTES = 256 * 1024 * 1024;
 const ONLY_OWNER = 0o600;
 
@@ -31,6 +33,8 @@ const bodySchema = closed({
   settings: Type.Optional(backupSettingsSchema),
   /** The code of added plugins, in base64. The plugin lock has their digests. */
   bundles: Type.Optional(Type.Array(Type.String())),
+  /** From version 3 on: the contents of the files that are not private, in base64. */
+  files: Type.Optional(Type.Array(Type.String())),
   encrypted: Type.Optional(encryptedSchema),
 });
 const bodyCheck = Compile(bodySchema);
@@ -52,7 +56,8 @@ export async function writeBackup(file: string, backup: Backup, overwrite: boole
   }
 
   const body = JSON.stringify(backup);
-  const head = JSON.stringify({ format: FORMAT, version: NEWEST_VERSION, sha256: checksum(body) });
+  const version = backup.files === undefined ? VERSION_WITHOUT_FILES : NEWEST_VERSION;
+  const head = JSON.stringify({ format: FORMAT, version, sha256: checksum(body) });
   const content = `${head}\n${body}\n`;
   if (Buffer.byteLength(content) > MAX_BACKUP_BYTES) {
     const text = `No backup was made: it would exceed ${MAX_BACKUP_BYTES} bytes, and could not be restored. Remove unused plugins or secrets.`;

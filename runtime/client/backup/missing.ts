@@ -5,6 +5,7 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine, shellWords } from "../../model/command-line.ts";
+import { ownedFiles } from "../../model/files/configured.ts";
 import { remoteKeyRecords, secretRecords, secretUsers, setCommand } from "../../model/records/cluster-secrets.ts";
 import { boundServices } from "../../model/records/data-bindings.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
@@ -13,6 +14,7 @@ import { PACEMAKER_SECRET } from "../../model/secrets.ts";
 import { passedValues } from "../../node/config/credentials.ts";
 import { generationFile, readGeneration } from "../../node/config/generation.ts";
 import { readKeyFile } from "../../node/config/key.ts";
+import { ContentStore } from "../../node/files/store.ts";
 import { SecretFiles } from "../../node/secrets/files.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { PACEMAKER_SECRETS_DIRECTORY, referencedFile } from "../../plugin-host/manifests.ts";
@@ -22,7 +24,17 @@ import type { Target } from "./target.ts";
 const VARIABLE_REFERENCE = "secret:env:";
 
 export interface Missing {
-  readonly kind: "key" | "generation" | "setting" | "file" | "variable" | "secret" | "plugin" | "remote-key" | "data";
+  readonly kind:
+    | "key"
+    | "generation"
+    | "setting"
+    | "file"
+    | "variable"
+    | "secret"
+    | "plugin"
+    | "content"
+    | "remote-key"
+    | "data";
   readonly name: string;
   readonly text: string;
   /** Words in capitals are placeholders. */
@@ -46,7 +58,11 @@ export async function findMissing(target: Target, backup: Backup, cib: Element):
     ...missingReferences(target, cib),
     ...boundData(cib),
   ];
-  const after = [...(await missingSecrets(target, cib)), ...(await missingPlugins(target, cib))];
+  const after = [
+    ...(await missingSecrets(target, cib)),
+    ...(await missingPlugins(target, cib)),
+    ...(await missingContents(target, cib)),
+  ];
 
   return [
     ...before.map((item): Missing => ({ ...item, when: "before-start" })),
@@ -192,6 +208,17 @@ async function missingSecrets({ config: { stateDirectory } }: Target, cib: Eleme
       return { kind: "remote-key", name, text, command: commandLine("remote", "invite", name) };
     }),
   ];
+}
+
+async function missingContents({ config }: Target, cib: Element): Promise<Item[]> {
+  const store = new ContentStore(config.stateDirectory);
+  const items: Item[] = [];
+  for (const { resource, path, digest } of ownedFiles(cib)) {
+    const command = shellWords("systole", "file", "set", resource, `${path}=SOURCE`);
+    if ((await store.read(digest)) === undefined)
+      items.push({ kind: "content", name: path, text: `The file ${path}`, command });
+  }
+  return items;
 }
 
 async function missingPlugins({ config }: Target, cib: Element): Promise<Item[]> {

@@ -1,6 +1,7 @@
 // Prepares a stopped node or a blank machine from a backup. Everything is checked before the first file is written.
 
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { entryOf, isSameLinks } from "../../model/node-list.ts";
 import { isValidSecretName } from "../../model/records/cluster-secrets.ts";
@@ -9,6 +10,7 @@ import { replacementOf, rosterOf } from "../../model/records/roster.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import { generationFile } from "../../node/config/generation.ts";
 import { listOf } from "../../node/config/node-file.ts";
+import { contentDirectory, digestOf as digestOfContent } from "../../node/files/store.ts";
 import { secretFileContent, secretPath } from "../../node/secrets/files.ts";
 import { type RestoredFile, restoreBackup } from "../../node/store/backup.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
@@ -74,6 +76,7 @@ export async function restore(file: string, configFile: string, options: Restore
   // The node's file comes last, because it lets the node start.
   const filesFor = (hasStore: boolean) => [
     ...bundles,
+    ...contentFiles([...(backup.files ?? []), ...(keys?.files ?? [])], config),
     ...(keys === undefined ? [] : keyFiles(keys, backup, config)),
     ...generationFiles(backup, config, hasStore),
     ...(isNew ? [{ path: config.file, content: target.text }] : []),
@@ -147,6 +150,12 @@ async function bundleFiles(
     const text = `${file} is damaged: the code of a plugin does not match its digest, so nothing was restored. Use another copy of it.`;
     throw new SystoleError("backup-invalid", text);
   });
+}
+
+function contentFiles(contents: readonly string[], { stateDirectory }: NodeConfig): RestoredFile[] {
+  return contents
+    .map((text) => Buffer.from(text, "base64"))
+    .map((content) => ({ path: join(contentDirectory(stateDirectory), digestOfContent(content)), content }));
 }
 
 /**

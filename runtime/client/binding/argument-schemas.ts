@@ -82,3 +82,11 @@ export const applying = {
 export const fencing = { confirmNode: callback, onDanger: callback, signal };
 export const plugin = { ...applying, kind: text, approve: callback, without: texts, allowOlderNodes: flag };
 export const action = closed({ node: text, timeout: text, confirm: callback, signal }, ["timeout"]);
+const bytes = Type.Unsafe<Uint8Array>({ type: "object", required: ["byteLength"] });
+export const fileInputs = Type.Array(
+  closed({ path: text, content: Type.Union([text, bytes]), owner: text, mode: text, private: flag }, [
+    "path",
+    "content",
+  ]),
+  { minItems: 1 },
+);

@@ -15,6 +15,7 @@ import { given } from "../../kernel/objects.ts";
 import { aboveMeasuredSize } from "../../model/capacity.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
+import { changedFiles } from "../../model/files/configured.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { abridged } from "../../model/values/wording.ts";
@@ -41,6 +42,7 @@ import type {
   Preview,
   PreviewOptions,
   ReviewedPreview,
+  WaitOptions,
 } from "./types.ts";
 import { recheckTargets, unreadyTargets } from "./unready-targets.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
@@ -76,6 +78,10 @@ export interface ChangeSpec {
   /** Problems that are known before the change is computed. */
   readonly problems?: readonly Problem[];
   readonly secrets?: readonly string[];
+  /** The contents of the files that the change sets, by digest. */
+  readonly contents?: ReadonlyMap<string, Uint8Array>;
+  /** Called if the cluster fails to carry the change out. `settled` throws the error that it returns. */
+  readonly onFailure?: (error: SystoleError, change: CibPair, options: WaitOptions) => Promise<SystoleError>;
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
   /** Overrides `checkRemovals`. */
@@ -215,8 +221,23 @@ export class Change {
       cautions: notes,
       diff: diffConfigurations(before, after),
       interruptions,
-      ...given({ veto, denial }),
+      ...given({ veto, denial, files: await this.#fileDifferences(draft) }),
     };
+  }
+
+  async #fileDifferences(change: CibPair): Promise<Preview["files"]> {
+    if (changedFiles(change.before, change.after).length === 0) return undefined;
+    return await (await import("../files/differences.ts")).fileDifferences(this.#session, change, this.#spec.contents);
+  }
+
+  /** Sends the node the contents that the change needs. */
+  async #storeContents({ before, after }: CibPair): Promise<void> {
+    const { contents } = this.#spec;
+    if (contents === undefined) return;
+
+    const needed = new Set(changedFiles(before, after).map(({ digest }) => digest));
+    const { storeContents } = await import("../files/contents.ts");
+    await storeContents(this.#session, new Map([...contents].filter(([digest]) => needed.has(digest))));
   }
 
   /** The preview with the risks of the change, and the approval that ties `applyApproved` to it. Changes nothing. */
@@ -295,6 +316,7 @@ export class Change {
       if (!edited.ok) return { outcome: "refused", code: "stale", reason: edited.reason };
 
       await checkVetoes(session, cib, edited.cib, options, goal?.(draft.before));
+      await this.#storeContents(draft);
       return await commit(session, draft, commitOptions);
     };
 
@@ -357,12 +379,11 @@ export class Change {
       settled: async (options) => {
         const { awaitGoal } = await import("../wait/await-goal.ts");
         const goal = this.#spec.goal?.(before) ?? { kind: "settled" };
-        return awaitGoal(
-          this.#session,
-          { before, after },
-          { ...goal, ...given({ doneText: options?.doneText }) },
-          options,
-        );
+        const wanted = { ...goal, ...given({ doneText: options?.doneText }) };
+        return await awaitGoal(this.#session, { before, after }, wanted, options).catch(async (error: unknown) => {
+          const isFailure = error instanceof SystoleError && error.category === "failed";
+          throw (isFailure && (await this.#spec.onFailure?.(error, { before, after }, options ?? {}))) || error;
+        });
       },
     };
   }

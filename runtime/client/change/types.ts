@@ -94,7 +94,16 @@ export interface Draft extends EditPlan, CibPair {
   readonly secrets: readonly string[];
 }
 
+/** How a change alters the content of a file. */
+export interface FileDifference {
+  readonly path: string;
+  /** As in a unified diff, or one sentence if the content is not shown. */
+  readonly lines: readonly string[];
+}
+
 export interface Preview extends Draft, Plan {
+  /** Absent unless the content of a file changes. */
+  readonly files?: readonly FileDifference[];
   /** The differences of the configuration section. Secrets are not redacted. */
   readonly diff: readonly CibChange[];
   /** Estimated downtime. */

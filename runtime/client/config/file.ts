@@ -19,22 +19,22 @@ import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import type { ChangeSpec } from "../change/change.ts";
 import { requireWithinLimits } from "../cib/limits.ts";
-import type { Connection } from "../connection.ts";
 import { withSiteDefaults } from "../resources/site-defaults.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { ConfigurationFault } from "./bundle.ts";
 import { ConfigurationChange, lockChange } from "./change.ts";
+import { withFileOptions, withFileParameters } from "./files.ts";
 import { agentsBelow, agentsOfParts, knownAgents } from "./known-agents.ts";
 import { exportedPins, type Pins, resolvePins } from "./pins.ts";
 import { type ReadConfiguration, readConfigurationFile } from "./read.ts";
 import { secretNames } from "./secret-names.ts";
 
-export async function exportConfiguration(connection: Connection): Promise<string> {
+export async function exportConfiguration(connection: Session): Promise<string> {
   const { cib } = await queryCib(connection);
   const agents = await knownAgents(connection, agentsBelow(cib));
   const { "cluster-name": name } = clusterProperties(cib);
   const document = describeConfiguration(cib, agents, await secretNames(connection, [cib], { isDeclaredOnly: true }));
-  return fileText({ ...document, plugins: exportedPins(cib) }, [
+  return fileText({ ...(await withFileOptions(connection, document, cib)), plugins: exportedPins(cib) }, [
     `The configuration of ${name === undefined ? "the cluster" : `the cluster ${name}`}.`,
     "Change it here, see what would follow (systole config plan FILE), and apply it (systole config apply FILE).",
   ]);
@@ -46,11 +46,18 @@ export async function loadConfiguration(
   file: string,
   { force = false } = {},
 ): Promise<ConfigurationChange> {
-  const read = await readConfigurationFile(file, { name: session.hello.cluster, host: session.host }).catch(asFailure);
+  const written = await readConfigurationFile(file, { name: session.hello.cluster, host: session.host }).catch(
+    asFailure,
+  );
   const base = await queryCib(session);
+  const { document, contents } = await withFileParameters(session, written.document, base.cib, file);
+  const read = { ...written, document };
   const pins = await resolvePins(session, read, base.cib, file);
 
-  const specFor = (now: VersionedCib) => specOf(session, { read, file, pins, force }, now);
+  const specFor = async (now: VersionedCib) => ({
+    ...(await specOf(session, { read, file, pins, force }, now)),
+    contents,
+  });
   const spec = await specFor({ ...base, cib: lockChange(pins.pending, base.cib).cib });
   return new ConfigurationChange(session, spec, { base, pins: pins.pending, rest: specFor });
 }

@@ -44,6 +44,16 @@ const pinSchema = closed({
   at: common.at,
 });
 
+const fileSchema = closed({
+  source: Type.Optional(Type.String()),
+  content: Type.Optional(Type.String()),
+  base64: Type.Optional(Type.String({ pattern: "^[A-Za-z0-9+/]*={0,2}$" })),
+  owner: Type.Optional(Type.String()),
+  mode: Type.Optional(Type.String()),
+  private: Type.Optional(Type.Boolean()),
+});
+export type FileOptions = Type.Static<typeof fileSchema>;
+
 const serviceSchema = closed({
   kind: Type.Union([Type.Literal("resource"), Type.Literal("fence-device")]),
   ...common,
@@ -54,6 +64,8 @@ const serviceSchema = closed({
   timeouts: Type.Optional(Type.Record(Type.String(), Type.String())),
   operations: Type.Optional(Type.Array(values)),
   utilization: Type.Optional(values),
+  /** By path. The client turns them into parameters (client/config/files.ts). */
+  files: Type.Optional(Type.Record(Type.String(), fileSchema)),
 });
 
 const collectionSchema = closed({

@@ -97,13 +97,14 @@ class Writer {
   }
 
   #service(part: Service, callee: string): Code {
-    const { id, agent, parameters, monitor, timeouts = {}, operations, utilization = {} } = part;
+    const { id, agent, parameters, monitor, timeouts = {}, operations, utilization = {}, files = {} } = part;
     const options = members({
       ...(monitor !== undefined && { monitor: data(monitor) }),
       timeouts: data(timeouts),
       // An empty list differs from the default operations.
       ...(operations !== undefined && { operations: operations.length === 0 ? "[]" : data(operations) }),
       utilization: data(utilization),
+      files: data(files),
       ...this.#common(part),
     });
     return call(callee, [...[id, agent].map(data), ...withoutEmptyEnd([data(parameters), options])]);

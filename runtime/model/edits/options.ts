@@ -16,7 +16,7 @@ import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import type { ValueKind } from "../validate/values.ts";
 import {
   type EditResult,
-  freshId,
+  idMaker,
   joinPlans,
   plan,
   planInTurn,
@@ -86,18 +86,30 @@ function plainValues(optionTarget: OptionTarget): Map<string, string> {
  * Updates the pair in place, else adds it to the first set, else to a new one. No edits if it already has that value.
  */
 export function setOption(cib: Element, optionTarget: OptionTarget, name: string, value: string): CibEdit[] {
-  const found = findPairs(optionTarget, name);
-  if (found.length > 0) {
-    return found
+  return setOptions(cib, optionTarget, [[name, value]]);
+}
+
+/** Like `setOption`, for several names. */
+export function setOptions(cib: Element, optionTarget: OptionTarget, values: readonly (readonly [string, string])[]) {
+  const all = values.map(([name, value]) => ({ name, value, found: findPairs(optionTarget, name) }));
+  const updates = all.flatMap(({ value, found }) =>
+    found
       .filter((pair) => pair.value !== value)
-      .map((pair) => ({ edit: "set", path: pair.path, attributes: { value } }));
-  }
+      .map(({ path }): CibEdit => ({ edit: "set", path, attributes: { value } })),
+  );
+  const added = all.filter(({ found }) => found.length === 0);
+  if (added.length === 0) return updates;
+
+  const newId = idMaker(cib);
   // The set of `cluster stop` is deleted at the next start, so it must not receive operator settings.
   const set = plainSets(optionTarget).find(({ attributes }) => attributes["id"] !== HOLD);
-  const setId = set?.attributes["id"] ?? freshId(cib, optionTarget.newSetId);
-  const pair = element("nvpair", { id: freshId(cib, `${setId}-${name}`), name, value });
-  if (set !== undefined) return [{ edit: "put", parent: [...optionTarget.path, stepTo(set)], element: pair }];
-  return [{ edit: "put", parent: optionTarget.path, element: element(optionTarget.set, { id: setId }, [pair]) }];
+  const setId = set?.attributes["id"] ?? newId(optionTarget.newSetId);
+  const pairs = added.map(({ name, value }) => element("nvpair", { id: newId(`${setId}-${name}`), name, value }));
+  const additions: CibEdit[] =
+    set === undefined
+      ? [{ edit: "put", parent: optionTarget.path, element: element(optionTarget.set, { id: setId }, pairs) }]
+      : pairs.map((pair) => ({ edit: "put", parent: [...optionTarget.path, stepTo(set)], element: pair }));
+  return [...updates, ...additions];
 }
 
 /**

@@ -50,3 +50,8 @@ export function changedFiles(before: Element, after: Element): ResourceFile[] {
   const known = new Set(present.map((file) => parameterOf(file).join()));
   return wanted.filter((file) => !known.has(parameterOf(file).join()));
 }
+
+export function hasNodeParameters(cib: Element): boolean {
+  const resources = configSection(cib, "resources");
+  return resources !== undefined && nodeParametersIn(resources).length > 0;
+}

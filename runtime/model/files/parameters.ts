@@ -70,7 +70,14 @@ export function parameterOf({ path, owner, mode, size, digest, isPrivate }: Owne
 export function fileOf(name: string, value: string): OwnedFile | undefined {
   const [, owner = "", mode = "", size, digest = "", mark] = (isFileParameter(name) && FILE_VALUE.exec(value)) || [];
   if (!isValidOwner(owner)) return undefined;
-  return { path: name.slice(FILE_PREFIX.length), owner, mode, size: Number(size), digest, isPrivate: mark !== undefined };
+  return {
+    path: name.slice(FILE_PREFIX.length),
+    owner,
+    mode,
+    size: Number(size),
+    digest,
+    isPrivate: mark !== undefined,
+  };
 }
 
 export function filesIn(parameters: Parameters): OwnedFile[] {

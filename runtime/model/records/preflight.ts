@@ -36,7 +36,10 @@ import type { Survey } from "./preflight/survey.ts";
 export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 
 /** `reason` is one line that names neither the resource nor the node, such as "/usr/sbin/nginx does not exist." */
-export type Preflight =
+export type Preflight = {
+  /** The resource's own files that a person has changed on the node. */
+  readonly editedFiles?: readonly string[];
+} & (
   | {
       readonly state: "ready";
       /** The resource runs, but would not start again for this reason. */
@@ -49,7 +52,8 @@ export type Preflight =
       readonly isContained?: true;
       /** It is unknown by design: nothing doubtful was found, and only a start can tell more. */
       readonly needsStart?: true;
-    };
+    }
+);
 
 /** A primitive as one node would start it. */
 export interface Definition {
@@ -224,7 +228,7 @@ function parseResults(text: string | undefined): NodeResults | undefined {
   if (!isRecord(parsed) || !Array.isArray(parsed["results"]) || !Array.isArray(parsed["omitted"])) return undefined;
 
   const byFingerprint = new Map<string, Preflight>();
-  for (const { state, reason, isContained, needsStart, resources } of parsed["results"].filter(isRecord)) {
+  for (const { state, reason, isContained, needsStart, editedFiles, resources } of parsed["results"].filter(isRecord)) {
     const isProblem = (state === "ready" || state === "not-ready" || state === "unknown") && typeof reason === "string";
     if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
     const result: Preflight = isProblem
@@ -235,7 +239,10 @@ function parseResults(text: string | undefined): NodeResults | undefined {
           ...(needsStart === true && { needsStart }),
         }
       : { state: "ready" };
-    for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
+    const whole = Array.isArray(editedFiles)
+      ? { ...result, editedFiles: editedFiles.map((path) => oneLine(String(path))) }
+      : result;
+    for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, whole);
   }
   const surveys = isRecord(parsed["surveys"]) ? parsed["surveys"] : undefined;
   const strays = Array.isArray(parsed["strays"]) ? parsed["strays"].slice(0, MAX_STRAYS).flatMap(parseStray) : [];

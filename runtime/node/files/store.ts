@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { mkdir, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import { MAX_TOTAL_BYTES } from "../../model/files/parameters.ts";
-import { writeFileDurably } from "../../os/atomic-file.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
+import { writeFileDurably } from "../../os/durable-file.ts";
 
 /** How long a content stays after its last use, so that a change can be undone. */
 export const KEPT_MS = 30 * 24 * 3_600_000;

@@ -3,6 +3,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { ownedFiles, type ResourceFile } from "../../model/files/configured.ts";
+import { filesIn } from "../../model/files/parameters.ts";
 import { entriesOf, historiesOf, isFailureCopy } from "../../model/history/entries.ts";
 import { referencedSecret, secretReference } from "../../model/records/cluster-secrets.ts";
 import { isSecretReference, secretsInParameter } from "../../model/secrets.ts";
@@ -35,8 +37,8 @@ export class Entitlements {
   readonly #node: string;
   readonly #deps: EntitlementDeps;
   /**
-   * The instances that the cluster has placed there and not stopped since, each with the secrets that its calls have
-   * named.
+   * The instances that the cluster has placed there and not stopped since, each with the secrets and the contents of
+   * files that its calls have named.
    */
   readonly #placed = new Map<string, Set<string>>();
   /** The transition key of each instance's last stop. */
@@ -70,6 +72,14 @@ export class Entitlements {
     return secretsIn(parametersOn(this.#node, instance, this.#deps.cib(), momentNow()) ?? {}).includes(name);
   }
 
+  /** Only a node on which the resource is placed gets a private file. */
+  coversContent(digest: string, instance: string): boolean {
+    if (this.#placed.get(instance)?.has(digest) === true) return true;
+    const isOwn = (file: ResourceFile) =>
+      file.resource === baseId(instance) && file.digest === digest && !file.isPrivate;
+    return this.covers(instance) && ownedFiles(this.#deps.cib()).some(isOwn);
+  }
+
   /**
    * Notes a call that is about to be sent, and returns it as the node may see it. A call that places the instance
    * there, or is for an instance that `covers` allows, keeps its passwords. Any other loses them, such as the probe of
@@ -86,7 +96,9 @@ export class Entitlements {
 
     const isPlacing = call.isPartOfStart === true || PLACING_OPERATIONS.has(operation?.action ?? "");
     if (isPlacing || (!isProbe && this.covers(id))) {
-      this.#placed.set(id, new Set([...(this.#placed.get(id) ?? []), ...secretsIn(call.parameters)]));
+      // A monitor that checks for a stopped resource is no probe, but needs no files.
+      const digests = isPlacing || call.verb === "reload" ? filesIn(call.parameters).map(({ digest }) => digest) : [];
+      this.#placed.set(id, new Set([...(this.#placed.get(id) ?? []), ...secretsIn(call.parameters), ...digests]));
       return message;
     }
 

@@ -42,6 +42,7 @@ export interface SessionDeps extends EntitlementDeps {
   readonly cluster: ClusterView;
   readonly emit: (event: UntimedEvent) => void;
   readonly secretValue: (name: string) => Promise<string | undefined>;
+  readonly content: (digest: string) => Promise<Uint8Array | undefined>;
   readonly replicaAccess: ReplicaContainersDeps["accessOf"];
   readonly bundle: (sha512: string) => Promise<FetchedBundle>;
   readonly replaceRecord: (
@@ -177,6 +178,10 @@ export class RemoteSession {
         const secret = await secretValue(name);
         if (secret === undefined) throw new Error(`${secretReference(name)} has no value. Run "${setCommand(name)}".`);
         return { secret };
+      },
+      content: async ({ resource, digest }) => {
+        if (!this.#entitlements.coversContent(digest, resource)) this.#refuse("that file", resource);
+        return given({ content: await this.#deps.content(digest) });
       },
       replica: async ({ resource }) => {
         if (!this.#entitlements.isPlaced(resource)) this.#refuse("the key of a replica", resource);

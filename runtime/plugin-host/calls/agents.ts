@@ -19,7 +19,9 @@ import { type Dispatch, Dispatcher } from "../../services/start-records/dispatch
 import type { Attempt, Invocation, Obstacle } from "../../services/start-records/invocation.ts";
 import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
+import { isStarting } from "../../services/start-records/starts.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
+import type { FilesGate } from "../files/gate.ts";
 import type { ConfiguredValue } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
@@ -54,6 +56,7 @@ export class AgentCalls {
   readonly #plugins: PluginAgents;
   readonly #scripts: ScriptRunner | undefined;
   readonly #watches: Watches | undefined;
+  readonly #files: FilesGate | undefined;
   readonly #secrets: SecretValues;
   readonly #warnedOfWatch = new Set<string>();
   /**
@@ -62,7 +65,7 @@ export class AgentCalls {
    */
   readonly #invoked = new Map<string, string>();
 
-  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {
+  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches, files?: FilesGate) {
     this.#deps = deps;
     this.#records = openStartRecords(deps.states);
     this.#secrets = new SecretValues(this.#records, deps);
@@ -70,6 +73,7 @@ export class AgentCalls {
     this.#plugins = new PluginAgents(plugins, deps);
     this.#scripts = scripts;
     this.#watches = watches;
+    this.#files = files;
   }
 
   /** Whether the resource was started or found here, and not seen stopped since. */
@@ -200,9 +204,13 @@ export class AgentCalls {
     };
 
     const resolved = this.#secrets.resolve(invocation, values);
-    const attempt = await withinShare({ ...invocation, begin }, signal, endsMs, (...run) =>
-      this.#run(resolved, ...run),
-    );
+    const run = (prepared: Invocation) =>
+      withinShare(prepared, signal, endsMs, (...share) => this.#run(resolved, ...share));
+    if (isStarting(verb)) await this.#files?.recovered;
+    const files = this.#files?.for(invocation.call);
+    const attempt = await (files === undefined
+      ? run({ ...invocation, begin })
+      : (await files).invoke({ ...invocation, begin }, resolved.ofNode ?? {}, signal, run));
     if (signal.aborted) return attempt;
 
     const { outcome } = attempt;

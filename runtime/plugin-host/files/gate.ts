@@ -15,10 +15,10 @@ export class FilesGate {
   /** Settles when the files that a crash has left half replaced are back. No service starts before. */
   readonly recovered: Promise<unknown>;
 
-  constructor(deps: InstallerDeps, records: () => Pick<StartRecords, "of" | "resources">) {
-    this.#deps = deps;
+  constructor(deps: Omit<InstallerDeps, "ledgerFile">, records: () => Pick<StartRecords, "of" | "resources">) {
+    this.#deps = { ...deps, ledgerFile: join(deps.stateDirectory, "files", "written.json") };
     this.#records = records;
-    const hasWritten = existsSync(join(deps.stateDirectory, "files", "written.json"));
+    const hasWritten = existsSync(this.#deps.ledgerFile);
     // A failure is reported by the next call for a resource with files, which tries again.
     this.recovered = Promise.allSettled([hasWritten && this.#load().then((files) => files.recover())]);
   }
@@ -29,7 +29,9 @@ export class FilesGate {
   }
 
   #load(): Promise<ResourceFiles> {
-    this.#files ??= import("./resource-files.ts").then(({ ResourceFiles }) => new ResourceFiles(this.#deps, this.#records()));
+    this.#files ??= import("./resource-files.ts").then(
+      ({ ResourceFiles }) => new ResourceFiles(this.#deps, this.#records()),
+    );
     return this.#files;
   }
 }

@@ -1,7 +1,6 @@
 // Brings the files of a resource on this node's disk to the state that its parameters name. The files of one call
 // change together or not at all, also through a crash, and a person's file is kept beside its replacement.
 
-import { join } from "node:path";
 import { bytesOf, isUnitFile, type OwnedFile, parameterOf } from "../../model/files/parameters.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -15,6 +14,7 @@ import { reloadSystemd } from "./systemd.ts";
 
 export interface InstallerDeps extends Pick<NodeAccess, "onEvent" | "readContents"> {
   readonly stateDirectory: string;
+  readonly ledgerFile: string;
 }
 
 export interface Order {
@@ -55,7 +55,8 @@ async function idsOf(owner: string): Promise<Ids> {
   const user = /^\d+$/.test(name) ? { uid: Number(name), group: { id: Number(name) } } : await findUser(name);
   const group = groupName === undefined ? user?.group : (await findGroups([groupName]))[0];
   if (user === undefined) throw new Error(`This node has no user ${name}. Create it, or change the file's owner.`);
-  if (group === undefined) throw new Error(`This node has no group ${groupName}. Create it, or change the file's owner.`);
+  if (group === undefined)
+    throw new Error(`This node has no group ${groupName}. Create it, or change the file's owner.`);
   return { uid: user.uid, gid: group.id };
 }
 
@@ -69,7 +70,7 @@ export class Installer {
 
   constructor(deps: InstallerDeps) {
     this.#deps = deps;
-    this.#ledger = new Ledger(ledgerPath(deps.stateDirectory));
+    this.#ledger = new Ledger(deps.ledgerFile);
   }
 
   /** Takes back the replacements that a crash or a failure has left unfinished. Rejects if one remains. */
@@ -192,8 +193,4 @@ export class Installer {
     }
     await this.#ledger.end(staged, written);
   }
-}
-
-export function ledgerPath(stateDirectory: string): string {
-  return join(stateDirectory, "files", "written.json");
 }

@@ -6,8 +6,8 @@ import { dirname } from "node:path";
 import * as Type from "typebox";
 import { Check } from "typebox/schema";
 import { tryParseJson } from "../../model/values/text.ts";
-import { writeFileDurably } from "../../os/atomic-file.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
+import { writeFileDurably } from "../../os/durable-file.ts";
 import { ifMissing } from "../capabilities/files/paths.ts";
 import type { StagedFile } from "./replacement.ts";
 

@@ -3,7 +3,12 @@
 
 import { unitOf } from "../../model/agent-names.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { changedNodeParameters, filesIn, isCredentialParameter, isFileParameter } from "../../model/files/parameters.ts";
+import {
+  changedNodeParameters,
+  filesIn,
+  isCredentialParameter,
+  isFileParameter,
+} from "../../model/files/parameters.ts";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import type { PreflightFinding } from "../../model/records/preflight/suppliers.ts";
 import { KeyedQueues } from "../../os/concurrency.ts";
@@ -34,7 +39,9 @@ const nothing = async () => undefined;
 /** The unit of a resource that has credentials. */
 function unitWithCredentials({ resource, parameters }: AgentCall): string | undefined {
   if (!Object.keys(parameters).some(isCredentialParameter)) return undefined;
-  const unit = isNative(resource) ? parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""] : resource.type;
+  const unit = isNative(resource)
+    ? parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""]
+    : resource.type;
   return unit && unitOf(unit);
 }
 
@@ -99,15 +106,23 @@ export class ResourceFiles {
     const trials = this.#trials.get(id) ?? createController(closing);
     this.#trials.set(id, trials);
 
-    const order = { resource: id, files: filesIn(call.parameters), sparesEdits: true };
+    const order = { resource: id, files: filesIn(call.parameters) };
     const attempt = (signal: AbortSignal) =>
-      this.#installer.install({ ...order, signal }, () => check(call, signal), () => false);
+      this.#installer.install(
+        { ...order, signal },
+        () => check(call, signal),
+        () => false,
+      );
     const finding = await this.#inTurn(id, trials.signal, attempt).catch(notWritten);
     return trials.signal.aborted ? { result: { unknown: "An operation has ended the trial." }, paths: [] } : finding;
   }
 
   #inTurn<Result>(id: string, outer: AbortSignal, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    const wait = (signal: AbortSignal) => unlessAborted(this.#turns.run(id, () => work(signal)), signal);
+    const wait = (signal: AbortSignal) =>
+      unlessAborted(
+        this.#turns.run(id, () => work(signal)),
+        signal,
+      );
     return withDeadline(INSTALL_TIMEOUT_MS, wait, outer);
   }
 
@@ -147,7 +162,7 @@ export class ResourceFiles {
     if (!changed.some((name) => isFileParameter(name) && name in call.parameters)) return await run(invocation);
 
     const reread = { ...invocation, call: { ...call, meta: { ...call.meta, [REQUESTED_RELOAD]: "true" } } };
-    const order = { resource: id, files: filesIn(call.parameters), sparesEdits: true, signal };
+    const order = { resource: id, files: filesIn(call.parameters), signal };
     return await this.#exclusively(id, signal, () => this.#installer.install(order, () => run(reread), hasSucceeded));
   }
 }

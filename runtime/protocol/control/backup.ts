@@ -23,6 +23,8 @@ export const backupKeysSchema = closed({
   clusterKey: Type.String({ pattern: "^[0-9a-f]{64}$" }),
   nodeFile: Type.String(),
   secrets: Type.Array(secretSchema),
+  /** Only in a backup: the contents of the private files, in base64. */
+  files: Type.Optional(Type.Array(Type.String())),
 });
 
 export const BACKUP_METHODS = {

@@ -42,6 +42,7 @@ import {
 import { checkRequest, checkResponse } from "../peer/service-check.ts";
 import { BACKUP_METHODS } from "./backup.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
+import { FILE_METHODS } from "./files.ts";
 import { MEMBER_METHODS } from "./members.ts";
 import type { MethodSpec } from "./method.ts";
 import { PLUGIN_METHODS } from "./plugins.ts";
@@ -389,6 +390,7 @@ export const API = {
   },
   ...MEMBER_METHODS,
   ...SECRET_METHODS,
+  ...FILE_METHODS,
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,

@@ -4,8 +4,8 @@ import * as Type from "typebox";
 import { DIGEST_PATTERN, MAX_FILE_BYTES, SALT_BYTES } from "../../model/files/parameters.ts";
 
 export const MAX_CONTENT_BYTES = MAX_FILE_BYTES + SALT_BYTES;
-/** A trial writes the files, and runs the agent's check twice. */
-export const TRIAL_TIMEOUT_MS = 45_000;
+/** A trial writes the files, runs the agent's check, and puts the former files back. */
+export const TRIAL_TIMEOUT_MS = 25_000;
 
 export const digestSchema = Type.String({ pattern: DIGEST_PATTERN });
 export const contentSchema = Type.Refine(

@@ -17,6 +17,7 @@ import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
+import { contentSchema, digestSchema, TRIAL_TIMEOUT_MS } from "./files.ts";
 import { machineResultSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
@@ -45,6 +46,7 @@ const TRANSIT_MS = 5_000;
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 const epochMs = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const text = Type.String({ maxLength: MAX_RPC_TEXT });
+const digests = Type.Array(digestSchema);
 const powers = {
   readings: powerReadingsSchema,
   self: Type.Optional(machineSchema),
@@ -81,6 +83,21 @@ const METHODS = {
   settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
   /** Stores a revision of a secret before its record is committed: writes and syncs a small file. */
   stage: { params: { secret: secretSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
+  /** Fetches some of these contents of files. */
+  contents: {
+    params: { digests },
+    result: { contents: Type.Array(contentSchema) },
+    timeoutMs: 5_000,
+    isDiagnostic: true,
+  },
+  /** Stores these contents before a change names them. The peer fetches them from the caller. */
+  stageFiles: { params: { digests }, result: { problem: Type.Optional(text) }, timeoutMs: 45_000 },
+  /** Runs a resource's check on new files, and puts the former ones back. */
+  tryFiles: {
+    params: { ...preflightRequest, isRunning: Type.Boolean() },
+    result: preflightResponse,
+    timeoutMs: TRIAL_TIMEOUT_MS,
+  },
   /** Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. */
   secrets: {
     params: { revisions: Type.Array(revisionSchema) },

@@ -12,6 +12,7 @@ import { closed } from "../../model/values/schema.ts";
 import { TAKES_NAME_CAUSE } from "../../services/calls.ts";
 import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
+import { contentSchema, digestSchema } from "../peer/files.ts";
 import { OUTPUT_LIMITS, outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { preflightRequest, preflightResponse, surveyCallSchema } from "../peer/readiness.ts";
 
@@ -23,7 +24,11 @@ export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
 
-const preflightParams = { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) };
+const preflightParams = {
+  ...preflightRequest,
+  isRunning: Type.Optional(Type.Boolean()),
+  files: Type.Optional(Type.Literal("round")),
+};
 const lack = {
   cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "name", "local"])),
   path: Type.Optional(value),
@@ -78,6 +83,8 @@ const METHODS = {
     result: { isReplaced: Type.Boolean(), problem: Type.Optional(Type.String()) },
   },
   secret: { params: { name: id, resource }, result: { secret: Type.String() } },
+  /** The content of a resource's file. Absent if no member has it. */
+  content: { params: { resource, digest: digestSchema }, result: { content: Type.Optional(contentSchema) } },
   /** What the daemon in a replica's container needs. Absent if the resource is no such container. */
   replica: {
     params: { resource },
@@ -123,7 +130,14 @@ const METHODS = {
     result: { outputs: outputsSchema },
   },
   /** Runs a preflight check. */
-  "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
+  "detailed-preflight": {
+    params: preflightParams,
+    result: {
+      ...preflightResponse,
+      result: detailedPreflightSchema,
+      editedFiles: Type.Optional(Type.Array(value, { maxItems: 64 })),
+    },
+  },
   /** Looks for a copy of a service that runs although the cluster has not started it there. */
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_QUESTIONS) }, result: strayFindingSchema.properties },
   /** Lists a resource's data paths and files. */

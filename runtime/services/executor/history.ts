@@ -5,6 +5,7 @@ import { type Element, element, withAttributes } from "../../kernel/cib/element.
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
+import { appliesAtStart } from "../../model/files/parameters.ts";
 import { DOUBT, type Doubt, readDoubt } from "../../model/history/doubts.ts";
 import {
   ASSUMED,
@@ -18,7 +19,6 @@ import {
   STATUS,
 } from "../../model/history/entries.ts";
 import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
-import { appliesAtStart } from "../../model/files/parameters.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import { PROGRESS } from "../../model/history/stop-rules.ts";

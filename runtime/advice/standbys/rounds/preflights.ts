@@ -13,12 +13,15 @@
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
+import { given } from "../../../kernel/objects.ts";
 import { runsServices } from "../../../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { implyingBundle } from "../../../model/cib/implicit-resources.ts";
+import { isManaged } from "../../../model/cib/resource-settings.ts";
 import { agentOf, baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../../model/dependencies.ts";
+import { isFileParameter } from "../../../model/files/parameters.ts";
 import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import type { StrayScope } from "../../../model/records/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../../../model/records/preflight/suppliers.ts";
@@ -138,8 +141,15 @@ function needsSurvey({ plan, isSurveyed }: Entry): boolean {
 }
 
 /** A running resource is checked only with its survey, or while it has a problem. Any other is, unless unsettled. */
+/** The check of an unmanaged resource writes nothing, because a person may be running it. */
+function hasFiles({ target }: Entry): boolean {
+  return isManaged(target.resource.meta) && [...target.parameters.keys()].some(isFileParameter);
+}
+
 function needsCheck(entry: Entry): boolean {
-  return isRunning(entry.presence) ? needsSurvey(entry) || isUnready(entry) : entry.presence !== "unsettled";
+  return isRunning(entry.presence)
+    ? needsSurvey(entry) || isUnready(entry) || hasFiles(entry)
+    : entry.presence !== "unsettled";
 }
 
 export class Preflights {
@@ -432,7 +442,12 @@ export class Preflights {
     const before = this.#presences;
 
     this.#checking.add(id);
-    const finding = await plugins.preflight({ ...call, meta, ...(isRunning(entry.presence) && { isRunning: true }) });
+    const finding = await plugins.preflight({
+      ...call,
+      meta,
+      ...(isRunning(entry.presence) && { isRunning: true }),
+      ...(hasFiles(entry) && { files: "round" }),
+    });
     const plan = entry.isSurveyed ? undefined : entry.plan;
     // While an operation is pending, the mounts may change, so the survey has to be repeated.
     entry.isSurveyed ||= this.#pending().size === 0;
@@ -446,7 +461,10 @@ export class Preflights {
     const keepsRunning = isRunning(before.get(id)) && isRunning(entry.presence);
     if (pending.has(id) && !keepsRunning) this.#due.add(id);
     else if (keepsRunning || this.#presences.get(id) === before.get(id))
-      this.#record(entry, this.#resultOf(entry, finding, before));
+      this.#record(entry, {
+        ...this.#resultOf(entry, finding, before),
+        ...given({ editedFiles: finding.editedFiles }),
+      });
 
     this.#proceed(pending.size > 0 || host.cib !== cib);
   }

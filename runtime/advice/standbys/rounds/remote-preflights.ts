@@ -6,6 +6,7 @@
 
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { filesIn } from "../../../model/files/parameters.ts";
 import type { PreflightFinding } from "../../../model/records/preflight/suppliers.ts";
 import type { CheckedNode } from "../../../node/remote/links.ts";
 import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
@@ -34,9 +35,15 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   const { host, machine, plugins } = deps;
   if (remoteNodes(host.cib).get(name)?.kind === "bundle") return undefined;
 
-  const preflight: PreflightDeps["plugins"]["preflight"] = async (call) => {
+  const preflight: PreflightDeps["plugins"]["preflight"] = async ({ files, ...asked }) => {
+    const call = { ...asked, ...(files === "round" && { files }) };
     // The parameters may hold passwords, so they are sent only to a node that may run the resource.
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
+    if (call.isRunning !== true && filesIn(call.parameters).some(({ isPrivate }) => isPrivate))
+      return {
+        result: { unknown: "It gets its private files only when it starts there.", needsStart: true },
+        paths: [],
+      };
 
     return await link
       .request("detailed-preflight", { ...call, meta: { ...call.meta, [TAKES_NAME_CAUSE]: "true" } }, CHECK_TIMEOUT_MS)

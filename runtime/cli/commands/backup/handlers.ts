@@ -43,6 +43,7 @@ function backupNotes(result: BackupResult): string[] {
     !hasNodeFile && `The backup does not have the configuration file of ${node}, because it is invalid. Keep a copy.`,
     omitted("these values of the configuration file", result.omittedSettings),
     omitted("the values of these secrets, so keep them elsewhere", result.omittedSecrets),
+    omitted("these files, so keep them elsewhere", result.omittedFiles),
     omitted("the keys of these remote nodes", result.omittedRemoteKeys),
     omitted("the code of these plugins, so keep their packages", result.omittedPlugins),
   ].filter((line) => line !== false);

@@ -19,6 +19,8 @@ export interface PreflightFinding {
    * and with symbolic links resolved.
    */
   readonly paths: readonly string[];
+  /** The resource's own files that a person has changed on the node. */
+  readonly editedFiles?: readonly string[];
 }
 
 export function isAnyWithin(paths: readonly string[], directories: readonly string[]): boolean {

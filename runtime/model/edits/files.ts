@@ -1,0 +1,54 @@
+// Sets and deletes the files of a resource.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { ownedFiles } from "../files/configured.ts";
+import { FILE_PREFIX, type OwnedFile, parameterOf } from "../files/parameters.ts";
+import { didYouMean } from "../nearest.ts";
+import { abridged } from "../values/wording.ts";
+import { deleteOption, parametersOf, readOptions, setOptions } from "./options.ts";
+import { type EditResult, plan } from "./plan.ts";
+import { primitiveOf } from "./update.ts";
+
+const NAMED_PATHS = 3;
+
+/** `removed`: paths. All of it is one change. */
+export function fileEdits(
+  cib: Element,
+  id: string,
+  files: readonly OwnedFile[],
+  removed: readonly string[],
+): EditResult {
+  const place = primitiveOf(cib, id);
+  if ("refused" in place) return place;
+
+  const target = parametersOf(place);
+  const present = readOptions(target);
+  const changed = files.filter((file) => present[`${FILE_PREFIX}${file.path}`] !== parameterOf(file)[1]);
+  const edits = [
+    ...setOptions(cib, target, changed.map(parameterOf)),
+    ...removed.flatMap((path) => deleteOption(target, `${FILE_PREFIX}${path}`)),
+  ];
+
+  const owner = place.element.attributes["id"];
+  const named = (paths: readonly string[]) => abridged(paths, NAMED_PATHS);
+  const summary = [
+    ...(changed.length > 0 ? [`${owner} has a new version of ${named(changed.map(({ path }) => path))}.`] : []),
+    ...(removed.length > 0 ? [`${owner} no longer owns ${named(removed)}.`] : []),
+  ];
+  return plan(edits, summary.join(" ") || `${owner} has these files already.`);
+}
+
+export function deleteFileEdits(cib: Element, id: string, paths: readonly string[]): EditResult {
+  const place = primitiveOf(cib, id);
+  if ("refused" in place) return place;
+
+  const owned = ownedFiles(cib).flatMap(({ resource, path }) =>
+    resource === place.element.attributes["id"] ? path : [],
+  );
+  const unknown = paths.find((path) => !owned.includes(path));
+  if (unknown !== undefined)
+    return { refused: `"${id}" owns no file ${unknown}.${didYouMean(unknown, owned)}`, code: "not-found" };
+
+  const result = fileEdits(cib, id, [], [...new Set(paths)]);
+  return "refused" in result ? result : { ...result, notes: ["The files stay on the nodes' disks."] };
+}
