@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome } from "../../kernel/messages.ts";
+import type { ChangeOutcome, RefusalCode } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
@@ -46,7 +46,7 @@ interface Site extends Member {
 /** An operator waits, and a second node is asked only if the first cannot tell. */
 const MAX_STANDBYS = 2;
 
-const refusal = (code: string, reason: string): ChangeOutcome => ({
+const refusal = (code: RefusalCode, reason: string): ChangeOutcome => ({
   outcome: "refused",
   code,
   reason: reason.slice(0, MESSAGE_LIMITS.textCharacters),

@@ -55,7 +55,7 @@ export interface ScriptChecker {
   serves(resource: PreflightCall["resource"]): boolean;
   /** Runs the check of a script or system service. Rejects with AgentError if the agent cannot run here. */
   preflight(
-    call: Required<PreflightCall>,
+    call: Required<Omit<PreflightCall, "files">>,
     resolved: ResolvedParameters<string>,
     signal: AbortSignal,
   ): Promise<PreflightResult>;

@@ -64,7 +64,7 @@ export interface AgentClass {
     progress?: (detail: string) => void,
   ): Promise<ScriptCommand | Procedure>;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
-  preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
+  preflight(call: Required<Omit<PreflightCall, "files">>, check: ScriptCheck): Promise<PreflightResult>;
   /** Undoes what the class has set up for a service that keeps running outside the cluster. */
   release?(type: string, run: RunProgram, signal: AbortSignal): Promise<void>;
   /** Describes a stray copy, as a plugin's `strayCheck` does. Without this function, the monitor is asked. */
@@ -173,7 +173,7 @@ export class ScriptAgents implements ScriptRunner {
   }
 
   async preflight(
-    call: Required<PreflightCall>,
+    call: Required<Omit<PreflightCall, "files">>,
     { given: parameters, secrets }: ResolvedParameters<string>,
     signal: AbortSignal,
   ): Promise<PreflightResult> {
