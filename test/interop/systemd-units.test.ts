@@ -275,3 +275,22 @@ test("systemd-unit waits for its address, names a taken port, and detects a hang
 
   await recovers("app", "systemctl kill --signal=STOP app");
 });
+
+test("a unit that the cluster owns gets a secret as a credential, which systemd does not show", { skip }, async (t) => {
+  const { sh, show } = await startSite(t, () => ({}));
+  const unit = (mark: string) =>
+    `printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "cp %d/db /run/${mark}; exec sleep infinity"' >/run/source
+    systole file set app /etc/systemd/system/app.service=/run/source`;
+  await sh(`echo hunter2-hunter2 | systole secret set db
+    systole resource create app systemd-unit --param unit=app.service --param credential:db=secret:cluster:db --disabled
+    ${unit("first")}
+    systole resource start app --wait`);
+  assert.equal(await sh("cat /run/first"), "hunter2-hunter2");
+  const environment = `tr '\\0' '\\n' </proc/${show("MainPID", "app")}/environ`;
+  assert.doesNotMatch(await sh(`systemctl show app; systemctl cat app; ${environment}`), /hunter2/);
+
+  assert.match(await sh(`${unit("second")} --plan`), /Restart/);
+  await sh(unit("second"));
+  assert.equal(await sh("cat /run/second"), "hunter2-hunter2");
+  assert.equal(await sh("systole resource stop app --wait >/dev/null; ls -A /run/systole-credentials"), "");
+});

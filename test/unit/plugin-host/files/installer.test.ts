@@ -118,7 +118,10 @@ test("after a crash at any step, the node has all old files or all new ones, and
     t.mock.method(promises, name, (...args) => (--left < 0 ? Promise.reject(new Error("crashed")) : real(...args)));
   }
   syncBuiltinESMExports();
-  t.after(() => (t.mock.restoreAll(), syncBuiltinESMExports()));
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
 
   const [old, next] = [
     { a: "1", b: "by hand" },
