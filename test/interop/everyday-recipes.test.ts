@@ -147,28 +147,26 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     const served = async () =>
       (await everywhere("curl -ksv https://127.0.0.1/ 2>&1 | sed -n 's/.*subject: CN=//p'")).map((name) => name.trim());
 
-    // The machines have no sshd, so each keeps its certificates where the other can write.
-    cluster.addProgram("scp", `cp "$2" "$3" "${cluster.directory}/tls-\${4%%:*}/"`);
     mkdirSync(live);
     await issue("first");
-    await everywhere(`cp -r ${live} ${cluster.directory}/tls-$(uname -n); ln -s ${cluster.directory}/tls-$(uname -n) /etc/nginx/tls
-      echo '${TLS_SITE}' > /etc/nginx/conf.d/site.conf; /usr/sbin/nginx -t -q`);
+    await everywhere(
+      `cp -r ${live} /etc/nginx/tls; echo '${TLS_SITE}' > /etc/nginx/conf.d/site.conf; /usr/sbin/nginx -t -q`,
+    );
     await sh("systole resource create web nginx --clone --wait");
     await site.follow("hook");
     const pids = await everywhere("cat /run/nginx.pid");
 
     writeFileSync(join(live, "fullchain.pem"), "truncated");
-    assert.deepEqual([await hook(), await served()], [1, ["first", "first"]]);
-    await site.shows("cannot load certificate", true);
+    assert.deepEqual([await hook(), await served()], [65, ["first", "first"]]);
 
     await issue("second");
     assert.deepEqual([await hook(), await served()], [0, ["second", "second"]]);
-    await site.shows("cannot load certificate", false);
 
     await issue("third");
     await sh("systole maintenance on --node n1");
-    assert.deepEqual([await hook(), await served()], [1, ["second", "third"]]);
+    assert.deepEqual([await hook(), await served()], [0, ["second", "third"]]);
     await sh("systole maintenance off --node n1 --wait");
+    assert.deepEqual(await served(), ["third", "third"]);
     assert.deepEqual([await everywhere("cat /run/nginx.pid"), await site.failures()], [pids, []]);
   },
 

@@ -37,11 +37,11 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
   for (const node of NODES) await sh("mkdir -p /var/log/nginx", node);
   await renew("first");
   await sh(`systole property set stonith-enabled false
-    systole resource create ip ip-address --param address=${ADDRESS}/24 --group site --disabled
-    systole resource create web nginx --group site
+    systole resource create ip ip-address --param address=${ADDRESS}/24 --group site
+    systole resource create web nginx --group site --disabled
     systole constraint add site prefers n1
     echo '${site("one")}' >s; systole file set web ${SITE}=s ${CERTIFICATE}=c ${KEY}=k
-    systole resource start ip --wait`);
+    systole resource start web --wait`);
   assert.equal(await fetched(), "one n1");
   await everywhere("one");
   const pid = await master();
@@ -57,7 +57,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
   });
 
   await t.test("an undo brings both back", async () => {
-    await sh("systole cib undo --yes --wait");
+    await sh("systole cib undo $(systole cib history | grep -B1 'new version' | tail -2 | cut -d' ' -f1) --yes --wait");
     assert.match(await served(), /first/);
   });
 
@@ -81,7 +81,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     await sh("systole config export >cluster.ts");
     assert.deepEqual(JSON.parse(await sh("systole config plan cluster.ts --json")).changes, []);
     await sh("sed -i 's/one \\$hostname/two $hostname/' cluster.ts");
-    assert.match(await sh("systole config plan cluster.ts"), /^ *\+.*two \$hostname/m);
+    assert.match(await fails("systole config plan cluster.ts"), /^ *\+.*two \$hostname/m);
     await sh("systole config apply cluster.ts --yes --wait");
     assert.equal(await fetched(), "two n1");
   });

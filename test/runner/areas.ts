@@ -49,7 +49,8 @@ export const AREAS = {
     gate: ["process/plugins", "process/drop-ins", "process/conform", "conformance/forks"],
   },
   agents: {
-    paths: /agent|ocf|recipe|-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers|owned-files/,
+    paths:
+      /agent|ocf|recipe|-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers|owned-files/,
     gate: [
       "interop/web-failover",
       "interop/owned-files",
