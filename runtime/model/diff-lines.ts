@@ -5,6 +5,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { elementAt } from "../kernel/cib/version.ts";
 import type { CibChange, CibPath } from "../kernel/messages.ts";
 import { constraintText, isConstraint } from "./constraint-text.ts";
+import { fileOf } from "./files/parameters.ts";
 import { removalText } from "./removal-text.ts";
 
 export interface DiffLine {
@@ -37,6 +38,9 @@ export function diffLine(change: CibChange, before: Element | undefined, all: re
       return { kind: "changed", place, text: `${lastText(change.path)}: moves to position ${change.position + 1}` };
     case "modify": {
       const old = elementBelow(before, change.path);
+      const ofFile = fileChangeText(old, change.set);
+      if (ofFile !== undefined) return { kind: "changed", place: place.slice(0, -1), text: ofFile };
+
       const set = Object.entries(change.set).map(([name, value]) => {
         const was = old?.attributes[name];
         return was === undefined ? `${name}="${value}"` : `${name}="${was}" becomes "${value}"`;
@@ -47,6 +51,21 @@ export function diffLine(change: CibChange, before: Element | undefined, all: re
       return { kind: "changed", place, text: `${lastText(change.path)}${label}: ${[...set, ...unset].join(", ")}` };
     }
   }
+}
+
+/** Undefined unless only the value of a file's parameter changes. */
+function fileChangeText(pair: Element | undefined, set: Readonly<Record<string, string>>): string | undefined {
+  const { name = "", value = "" } = pair?.attributes ?? {};
+  const [old, next] = [fileOf(name, value), fileOf(set["name"] === undefined ? name : "", set["value"] ?? "")];
+  if (old === undefined || next === undefined) return undefined;
+
+  const parts = [
+    old.digest !== next.digest && `new content (${next.size} bytes)`,
+    old.owner !== next.owner && `owner ${old.owner} becomes ${next.owner}`,
+    old.mode !== next.mode && `mode ${old.mode} becomes ${next.mode}`,
+    old.isPrivate !== next.isPrivate && `is ${next.isPrivate ? "now" : "no longer"} private`,
+  ];
+  return `file ${next.path}: ${parts.filter(Boolean).join(", ")}`;
 }
 
 /** What an added or removed element holds beyond its own line, indented by two spaces for each level. */

@@ -18,7 +18,7 @@ export const CREDENTIAL_PREFIX = "credential:";
 
 const NAME = "[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}";
 const OWNER = new RegExp(`^${NAME}(:${NAME})?$`);
-const FILE_VALUE = /^(\S+) (0[0-7]{3}) (\d{1,10}) ([0-9a-f]{64})( private)?$/;
+const FILE_VALUE = /^(\S+) (0[0-7]{3}) (0|[1-9]\d{0,9}) ([0-9a-f]{64})( private)?$/;
 /** Where systemd reads units and their drop-ins. */
 const UNIT_DIRECTORY = /^\/(etc|run|lib|usr\/lib|usr\/local\/lib)\/systemd\/system\//;
 

@@ -1,0 +1,90 @@
+// The files of a resource on a remote node, and through a backup. The nodes share one file system, so only one of them
+// may run each resource.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { Cluster, configuration, dummy } from "../lab/cluster.ts";
+import { eraseMachine } from "../lab/lost-machine.ts";
+import { RemoteNodes } from "../lab/remote-nodes.ts";
+import { systole } from "../unit/cli/fake-node.ts";
+
+const OWNER = `--owner ${process.getuid()}:${process.getgid()}`;
+
+function filesIn({ directory }) {
+  const path = (name) => join(directory, "etc", name);
+  const source = (name, text) => {
+    writeFileSync(join(directory, name), text);
+    return `${path(name)}=${join(directory, name)}`;
+  };
+  return { path, source, read: (name) => (existsSync(path(name)) ? readFileSync(path(name), "utf8") : undefined) };
+}
+
+test("a remote node gets public files as a standby, and private ones only with the service", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const remotes = await RemoteNodes.create(cluster);
+  const member = cluster.node("n1");
+  const { source, read } = filesIn(cluster);
+  const constraints = ["app", "spare"].map(
+    (id) => `<rsc_location id="${id}-n1" rsc="${id}" node="n1" score="-INFINITY"/>`,
+  );
+  const resources = remotes.connections() + dummy("app") + dummy("spare");
+  await cluster.startAll();
+  await cluster.give(member, configuration(cluster, { resources, constraints: constraints.join("") }));
+  await remotes.joinAll(member);
+
+  await cluster.sh(
+    member,
+    `systole node standby r1 --wait || true
+    systole file set app ${source("key", "kiwi")} --private ${OWNER}
+    systole file set spare ${source("conf", "one")} ${OWNER}`,
+  );
+  await eventually(() => read("conf") === "one", "the standby has the public file");
+  assert.equal(read("key"), undefined);
+
+  await cluster.sh(member, "systole node unstandby r1 --wait");
+  await cluster.runs(member, "app", (on) => on === "r1");
+  assert.equal(read("key"), "kiwi");
+  await cluster.sh(member, `systole file set app ${source("key", "lime")}`);
+  assert.equal(read("key"), "lime");
+});
+
+test("a backup brings the files to a blank machine, and the private ones only with its keys", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  const { path, source, read } = filesIn(cluster);
+  const backup = join(cluster.directory, "shop.backup");
+  const run = async (...words) => {
+    const options = { env: { SYSTOLE_SOCKET: node.socketPath }, answer: "correct horse battery" };
+    const { code, out, err } = await systole([...words, "--json"], options);
+    assert.equal(code, 0, out + err);
+    return JSON.parse(out);
+  };
+  const restore = async (...flags) => {
+    eraseMachine(node);
+    for (const directory of [node.directory, path("")]) rmSync(directory, { recursive: true, force: true });
+    mkdirSync(node.directory, { mode: 0o700 });
+    return await run("restore", backup, "--config", node.configPath, "--node", "n1", ...flags);
+  };
+
+  await cluster.startAll();
+  await cluster.give(node, configuration(cluster, { resources: dummy("app") }));
+  await cluster.sh(node, `systole file set app ${source("key", "kiwi")} --private ${OWNER}`);
+  await cluster.sh(node, `systole file set app ${source("conf", "one")} ${OWNER}`);
+  assert.deepEqual((await run("backup", `${backup}.plain`)).omittedFiles, [path("key")]);
+  assert.deepEqual((await run("backup", backup, "--with-keys")).omittedFiles, []);
+  await cluster.powerOff(node);
+  await cluster.ended(node);
+
+  const { missing } = await restore("--without-keys");
+  assert.deepEqual(
+    missing.flatMap(({ kind, name }) => (kind === "content" ? name : [])),
+    [path("key")],
+  );
+  assert.deepEqual((await restore()).missing, []);
+  await cluster.startAll();
+  await cluster.runs(node, "app");
+  assert.deepEqual([read("key"), read("conf")], ["kiwi", "one"]);
+});
