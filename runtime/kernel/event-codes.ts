@@ -2,7 +2,7 @@
 //
 // To add a code, list it here. Never remove or rename one that was released: test/golden/codes/ records those. An event
 // may also carry a code of error-codes.ts. Events of operations are named after the operation instead: NAME, NAME-done,
-// NAME-failed and start-cancelled.
+// NAME-failed and NAME-cancelled.
 
 import type { ErrorCode } from "./error-codes.ts";
 

@@ -1,6 +1,7 @@
 // Tests the files that a resource owns, with nginx over TLS on three machines that each have their own /etc.
 
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { requires } from "../lab/requires.ts";
@@ -49,7 +50,12 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
   await t.test("a certificate and its key change together by a reload, and the key is a secret", async () => {
     await renew("second");
     assert.doesNotMatch(await sh(`systole file set web ${CERTIFICATE}=c ${KEY}=k --plan`), /PRIVATE KEY/);
-    await sh(`systole file set web ${CERTIFICATE}=c ${KEY}=k`);
+    let isRenewed = false;
+    const renewal = sh(`systole file set web ${CERTIFICATE}=c ${KEY}=k`).finally(() => {
+      isRenewed = true;
+    });
+    while (!isRenewed) assert.equal(await fetched(), "one n1");
+    await renewal;
     assert.match(await served(), /second/);
     assert.deepEqual([await master(), await sh(`stat -c %a ${KEY}`)], [pid, "600"]);
     await sh(`systole file get web ${KEY} | cmp - k`);
@@ -90,7 +96,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     await everywhere("two");
     await sh(`echo '# mine' >>${SITE}`, "n3");
     await lab.control("kill", "n3");
-    await eventually(() => setSite("three"), "the change is made");
+    await setSite("three");
     await lab.rejoin();
     await sh("systole resource move site n3 --yes --wait");
     assert.equal(await fetched(), "three n3");
@@ -105,13 +111,29 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     await everywhere("four");
   });
 
+  await t.test("a blank machine gets the files and the key", async () => {
+    await lab.control("kill", "n2");
+    const token = await eventually(
+      async () => /cluster join (\S+)/.exec(await sh("systole member replace n2 --yes"))?.[1],
+      "n2 may be replaced",
+    );
+    for (const layer of ["etc", "usr", "var"]) rmSync(lab.path("n2", layer), { recursive: true });
+    await lab.control("start", "n2");
+    await sh(`mkdir -p /var/log/nginx; systole cluster join ${token} --address 10.77.0.2`, "n2");
+    await lab.control("launch", "n2");
+    await lab.rejoin();
+
+    await sh("systole resource move site n2 --yes --wait");
+    assert.equal(await fetched(), "four n2");
+  });
+
   await t.test("nothing is written in maintenance, and a deleted file stays", async () => {
     await sh("systole maintenance on");
     await setSite("five");
     await lab.attempt("n1", "systole doctor");
     await everywhere("four");
     await sh("systole maintenance off --wait");
-    assert.equal(await fetched(), "five n3");
+    assert.equal(await fetched(), "five n2");
 
     await sh(`systole file delete web ${SITE} --wait`);
     await everywhere("five");

@@ -276,11 +276,36 @@ test("systemd-unit waits for its address, names a taken port, and detects a hang
   await recovers("app", "systemctl kill --signal=STOP app");
 });
 
+test("a file of a unit is reloaded, unless the unit has no reload or reads it as its environment", {
+  skip,
+}, async (t) => {
+  const reloadable = `${SLEEP}EnvironmentFile=-/run/app/*.env\nExecReload=/bin/cp /run/app/conf /run/reloaded\n`;
+  const { sh, show, failures } = await startSite(t, () => ({ "app.service": reloadable, "plain.service": SLEEP }));
+  const restarts = async (id: string, name: string, text: string, isForeseen = true) => {
+    const [command, pid] = [
+      `echo ${text} >/run/s; systole file set ${id} /run/${id}/${name}=/run/s`,
+      show("MainPID", id),
+    ];
+    const plan = await sh(`${command} --plan`);
+    await sh(command);
+    const isRestarted = show("MainPID", id) !== pid;
+    if (isForeseen) assert.equal(/Restart/.test(plan), isRestarted, plan);
+    return isRestarted;
+  };
+  for (const id of ["app", "plain"]) await sh(`systole resource create ${id} ${AGENTS.agent(`${id}.service`)} --wait`);
+  await sh("mkdir /run/app; touch /run/app/conf");
+
+  assert.deepEqual([await restarts("app", "a.env", "A=1", false), await restarts("app", "b.env", "B=1")], [true, true]);
+  assert.deepEqual([await restarts("app", "conf", "one"), await sh("cat /run/reloaded")], [false, "one"]);
+  assert.deepEqual([await restarts("plain", "conf", "1", false), await restarts("plain", "conf", "2")], [true, true]);
+  assert.deepEqual(failures(), []);
+});
+
 test("a unit that the cluster owns gets a secret as a credential, which systemd does not show", { skip }, async (t) => {
   const { sh, show } = await startSite(t, () => ({}));
   const unit = (mark: string) =>
     `printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "cp %d/db /run/${mark}; exec sleep infinity"' >/run/source
-    systole file set app /etc/systemd/system/app.service=/run/source`;
+    systole file set app /run/systemd/system/app.service=/run/source`;
   await sh(`echo hunter2-hunter2 | systole secret set db
     systole resource create app systemd-unit --param unit=app.service --param credential:db=secret:cluster:db --disabled
     ${unit("first")}

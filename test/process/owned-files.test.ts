@@ -37,14 +37,14 @@ test("a remote node gets public files as a standby, and private ones only with t
 
   await cluster.sh(
     member,
-    `systole node standby r1 --wait || true
+    `systole standby r1 --wait
     systole file set app ${source("key", "kiwi")} --private ${OWNER}
     systole file set spare ${source("conf", "one")} ${OWNER}`,
   );
   await eventually(() => read("conf") === "one", "the standby has the public file");
   assert.equal(read("key"), undefined);
 
-  await cluster.sh(member, "systole node unstandby r1 --wait");
+  await cluster.sh(member, "systole online r1 --wait");
   await cluster.runs(member, "app", (on) => on === "r1");
   assert.equal(read("key"), "kiwi");
   await cluster.sh(member, `systole file set app ${source("key", "lime")}`);
@@ -66,7 +66,7 @@ test("a backup brings the files to a blank machine, and the private ones only wi
     eraseMachine(node);
     for (const directory of [node.directory, path("")]) rmSync(directory, { recursive: true, force: true });
     mkdirSync(node.directory, { mode: 0o700 });
-    return await run("restore", backup, "--config", node.configPath, "--node", "n1", ...flags);
+    return await run("restore", backup, node.configPath, "--node", "n1", ...flags);
   };
 
   await cluster.startAll();

@@ -28,6 +28,7 @@ export const FAULTS = {
   },
   "mount-not-tied": { ...row("The data is on a file system that does not move with it."), blocks: ["patch", "drill"] },
   "missing-file": { ...row("A node lacks a file that a service needs."), blocks: ["patch", "drill"] },
+  "file-edited": { ...row("A file that a service owns was changed by hand on a node."), blocks: ["patch", "drill"] },
   "data-owner": {
     ...row("The owner of data that moves has another numeric id on a node."),
     blocks: ["patch", "drill"],

@@ -26,7 +26,7 @@ interface Member {
 }
 
 export interface FileAdmissionDeps {
-  readonly host: Pick<NodeHost, "standing" | "rpc">;
+  readonly host: Pick<NodeHost, "standing" | "rpc" | "events">;
   readonly config: { readonly nodes: readonly Member[] };
   readonly contents: Pick<FileReplica, "read">;
 }
@@ -53,7 +53,15 @@ const refusal = (code: RefusalCode, reason: string): ChangeOutcome => ({
 });
 
 function membersOf({ host, config }: FileAdmissionDeps): Member[] {
-  return config.nodes.filter(({ id }) => host.standing?.view.members.some((member) => member.id === id));
+  return config.nodes.filter(({ id }) => host.rpc.members.includes(id));
+}
+
+/** These calls may take long, so a failed member is not awaited beyond its eviction. */
+function whileMember<Result>({ host }: FileAdmissionDeps, id: NodeId, call: Promise<Result | undefined>) {
+  return new Promise<Result | undefined>((resolve, reject) => {
+    const stopListening = host.events.listen({ changed: () => host.rpc.members.includes(id) || resolve(undefined) });
+    call.then(resolve, reject).finally(stopListening);
+  });
 }
 
 /** A file would replace what a service writes itself, according to the nodes' surveys. */
@@ -75,10 +83,12 @@ async function storageProblem(deps: FileAdmissionDeps, files: readonly ResourceF
       return `No member has this version of ${path}: it is from another cluster, or was replaced more than 30 days ago. Use "systole file set".`;
   }
 
+  const { rpc } = deps.host;
   const digests = [...new Set(files.map(({ digest }) => digest))];
   const staging = membersOf(deps).map(async ({ id, name }) => {
-    const { problem } = (await deps.host.rpc.call(id, "stageFiles", { digests })) ?? { problem: "It did not respond." };
-    return problem === undefined ? [] : `${name} has not stored the files. ${problem}`;
+    const response = await whileMember(deps, id, rpc.call(id, "stageFiles", { digests }));
+    const { problem } = response ?? { problem: "It did not respond." };
+    return problem === undefined || !rpc.members.includes(id) ? [] : `${name} has not stored the files. ${problem}`;
   });
   return (await Promise.all(staging)).flat().join(" ") || undefined;
 }
@@ -99,7 +109,7 @@ function sitesFor(resource: string, members: readonly Member[], { before, after,
  * Resolves with the service's objection, "accepted", or undefined if this node cannot tell. An objection counts only if
  * the present files pass, because the service may be broken there anyway, or is still being set up.
  */
-async function tryOn(site: Site, { host }: FileAdmissionDeps, { before, after, moment }: Change) {
+async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, moment }: Change) {
   const { target, name, isRunning } = site;
   const primitives = primitivesById(configurationAt(after, moment));
   const suppliers = isRunning ? [] : [...prerequisitesOf(after, target.resource.id)];
@@ -109,7 +119,8 @@ async function tryOn(site: Site, { host }: FileAdmissionDeps, { before, after, m
 
   const check = async (parameters: Iterable<[string, string]>) => {
     const call = { resource: identityOf(target), meta: startMeta(after, target.resource, name), isRunning };
-    const finding = await host.rpc.call(site.id, "tryFiles", { ...call, parameters: Object.fromEntries(parameters) });
+    const trial = deps.host.rpc.call(site.id, "tryFiles", { ...call, parameters: Object.fromEntries(parameters) });
+    const finding = await whileMember(deps, site.id, trial);
     return finding && qualified(finding, absent);
   };
 

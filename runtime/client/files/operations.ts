@@ -42,6 +42,7 @@ export async function setFiles(
     check: checkRules,
     contents,
     force,
+    goal: () => ({ kind: "settled", mayBeDeferred: true }),
     onFailure: (error, change, options) => takeBack(session, id, change, error, options),
   });
 }

@@ -34,6 +34,8 @@ export type Goal = (
   readonly otherwise?: string;
   /** Instead of "Done.", for a goal that has no sentence of its own. */
   readonly doneText?: string;
+  /** It is no shortfall that an unmanaged service gets the change later. */
+  readonly mayBeDeferred?: true;
 };
 
 /** A difference between the requested state and the real one. */

@@ -275,7 +275,7 @@ export class Verdict {
       const subject = { id, isRequested: requested.includes(id), isEnabled: enabled.includes(id) };
       return shortfallsOf({ ...subject, failures: this.#failures.of(id) }, timeline);
     });
-    const deferred = deferredRestarts(this.#before.cib, this.#after.cib).map(
+    const deferred = (goal.mayBeDeferred ? [] : deferredRestarts(this.#before.cib, this.#after.cib)).map(
       ({ resource, text }): Shortfall => ({ resource, text, isExplained: true }),
     );
     // A cycle of order constraints fails the wait, unless the goal is a stop that has succeeded: a resource on the

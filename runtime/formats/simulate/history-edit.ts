@@ -5,6 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { formatTransitionKey, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
+import { appliesAtStart } from "../../model/files/parameters.ts";
 import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
 import {
   ENTRY,
@@ -84,7 +85,9 @@ export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds,
   });
   const entries = entryIds({ ...ran, operation }).map((id) => {
     const former = childNamed(history, ENTRY, id)?.attributes ?? {};
-    const isListed = (name: string) => former["op-force-restart"]?.split(" ").includes(name) ?? true;
+    const names = former["op-force-restart"];
+    const isListed = (name: string) =>
+      names === undefined || names.split(" ").includes(name) || appliesAtStart(name, names);
     const renewed = given({ "op-restart-digest": former["op-restart-digest"] && digestOf(isListed) });
     return entryElement({ id, ...entry }, AUTHOR, { ...details, ...renewed });
   });

@@ -14,6 +14,8 @@ export const SALT_BYTES = 32;
 export const DIGEST_PATTERN = "^[0-9a-f]{64}$";
 
 export const FILE_PREFIX = "file:";
+/** See `appliesAtStart`. */
+export const ALL_FILES = `${FILE_PREFIX}*`;
 export const CREDENTIAL_PREFIX = "credential:";
 
 const NAME = "[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}";
@@ -53,9 +55,14 @@ export function isUnitFile(path: string): boolean {
   return UNIT_DIRECTORY.test(path);
 }
 
-/** Whether only a start applies this node parameter: systemd reads a unit and its credentials then. */
-export function appliesAtStart(name: string): boolean {
-  return isCredentialParameter(name) || (isFileParameter(name) && isUnitFile(name.slice(FILE_PREFIX.length)));
+/**
+ * Whether only a start applies this node parameter: systemd reads a unit and its credentials then. `restartNames` is
+ * the list of the history entry. There, a file's name that ends with "*" stands for all that begin alike.
+ */
+export function appliesAtStart(name: string, restartNames: string): boolean {
+  if (!isFileParameter(name)) return isCredentialParameter(name);
+  const covers = (listed: string) => listed.endsWith("*") && name.startsWith(listed.slice(0, -1));
+  return isUnitFile(name.slice(FILE_PREFIX.length)) || restartNames.split(" ").some(covers);
 }
 
 export function isValidOwner(owner: string): boolean {

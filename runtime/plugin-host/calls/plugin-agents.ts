@@ -11,7 +11,7 @@ import { isAgentError, OCF_EXIT_CODES } from "../../../sdk/errors.ts";
 import type { AgentErrorCode } from "../../../sdk/mod.ts";
 import { renamesOf, withFormerNames } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
-import { changedNodeParameters } from "../../model/files/parameters.ts";
+import { ALL_FILES, changedNodeParameters } from "../../model/files/parameters.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
@@ -104,6 +104,11 @@ function withoutTraces(caller: Caller): Caller {
   return { ...caller, contextOf: (attempt) => tracelessContext(caller.contextOf(attempt)) };
 }
 
+/** The parameters whose change needs a restart. Undefined for all. A file needs the agent's `reload`. */
+function restartNames(manifest: Manifest): string[] | undefined {
+  return restartParameters(manifest)?.concat(manifest.functions.includes("reload") ? [] : ALL_FILES);
+}
+
 function withNotes(outcome: AgentOutcome, restart: readonly string[] | undefined): AgentOutcome {
   return restart === undefined ? outcome : { notes: { restart }, ...outcome };
 }
@@ -159,7 +164,7 @@ export class PluginAgents {
       const loaded = await this.#plugins.load("resource-agent", type, signal, invocation.code);
       const { manifest, pluginProcess, code, problem } = loaded;
       signal.throwIfAborted();
-      restart = restartParameters(manifest);
+      restart = restartNames(manifest);
       const refusal = exclusiveRefusal(manifest, call);
       if (refusal !== undefined) return { outcome: refusal };
 

@@ -105,6 +105,8 @@ export class Installer {
       try {
         await this.#prepare(disk, order, prepared);
         if (staged.length > 0) await this.#swap(disk, staged);
+        // Also for a file that a person has put in place already.
+        if (prepared.written.some(({ path }) => isUnitFile(path))) await reloadSystemd();
 
         const result = await use();
         if (!keeps(result)) return result;
@@ -172,7 +174,6 @@ export class Installer {
   async #swap(disk: Replacement, files: readonly StagedFile[]): Promise<void> {
     await this.#ledger.begin(files);
     await disk.swap(files);
-    if (files.some(({ path }) => isUnitFile(path))) await reloadSystemd();
   }
 
   async #undo(disk: Replacement, files: readonly StagedFile[]): Promise<void> {

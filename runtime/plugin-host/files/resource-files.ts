@@ -22,7 +22,7 @@ import { agentName, type StartRecords } from "../../services/start-records/recor
 import { isStarting } from "../../services/start-records/starts.ts";
 import type { PreflightCall } from "../types.ts";
 import { Installer, type InstallerDeps } from "./installer.ts";
-import { removeCredentials, writeCredentials } from "./systemd.ts";
+import { removeCredentials, unreloadableFiles, writeCredentials } from "./systemd.ts";
 
 /** For the files of a round or a trial: 64 MiB on a slow link, or a file system that hangs. */
 const INSTALL_TIMEOUT_MS = 60_000;
@@ -36,13 +36,25 @@ type Check = (call: PreflightCall, signal: AbortSignal) => Promise<PreflightFind
 const always = () => true;
 const nothing = async () => undefined;
 
-/** The unit of a resource that has credentials. */
-function unitWithCredentials({ resource, parameters }: AgentCall): string | undefined {
-  if (!Object.keys(parameters).some(isCredentialParameter)) return undefined;
-  const unit = isNative(resource)
-    ? parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""]
-    : resource.type;
+function unitOfAgent({ resource, parameters }: AgentCall): string | undefined {
+  const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
   return unit && unitOf(unit);
+}
+
+/** The unit of a resource that has credentials. */
+function unitWithCredentials(call: AgentCall): string | undefined {
+  if (!Object.keys(call.parameters).some(isCredentialParameter)) return undefined;
+  return isNative(call.resource) ? unitOfAgent(call) : unitOf(call.resource.type);
+}
+
+/** Adds the files that a unit reads only at its start to the parameters whose change restarts it. */
+async function withRestartFiles(attempt: Attempt, call: AgentCall, signal: AbortSignal): Promise<Attempt> {
+  const { outcome } = attempt;
+  const unit = call.intervalMs === 0 && call.verb !== "stop" ? unitOfAgent(call) : undefined;
+  if (unit === undefined || outcome.notes?.restart === undefined) return attempt;
+
+  const names = await unreloadableFiles(unit, signal).catch(() => []);
+  return { ...attempt, outcome: { ...outcome, notes: { restart: [...outcome.notes.restart, ...names] } } };
 }
 
 function notWritten(error: unknown): PreflightFinding {
@@ -67,6 +79,10 @@ export class ResourceFiles {
 
   /** Runs an invocation with what it needs on the disk. `resolved`: its node parameters, with their secrets. */
   async invoke(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
+    return await withRestartFiles(await this.#invoke(invocation, resolved, signal, run), invocation.call, signal);
+  }
+
+  async #invoke(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
     const { call } = invocation;
     if (isStarting(call.verb)) return await this.#start(invocation, resolved, signal, run);
     if (call.verb === "reload") return await this.#reload(invocation, signal, run);

@@ -1,18 +1,20 @@
-// Passes secrets to a unit as systemd credentials, and tells systemd of changed unit files.
+// Passes secrets to a unit as systemd credentials, tells systemd of changed unit files, and asks what a reload applies.
 //
 // The values lie in a memory file system, for root alone, from the start of the unit until its stop. A drop-in names
 // their paths, from which systemd copies them for the service. Source: "Credentials" in systemd.exec(5).
 
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { CREDENTIAL_PREFIX, isCredentialParameter } from "../../model/files/parameters.ts";
+import { ALL_FILES, CREDENTIAL_PREFIX, FILE_PREFIX, isCredentialParameter } from "../../model/files/parameters.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
-import { runTool } from "../../os/programs/run.ts";
+import { runCommand, runTool } from "../../os/programs/run.ts";
 import { SYSTEM_PATHS } from "../classes/service-common.ts";
 
 /** systemd reads all units again, which takes seconds on a busy machine. */
 const RELOAD_TIMEOUT_MS = 90_000;
+/** Captures the path up to a wildcard or a space, and what follows. */
+const ENVIRONMENT_FILE = /^EnvironmentFiles=([^*?[ \n]+)(.*) \(ignore_errors=/gm;
 
 function pathsOf(unit: string) {
   return {
@@ -24,6 +26,14 @@ function pathsOf(unit: string) {
 export async function reloadSystemd(): Promise<void> {
   if (ownFacts(SYSTEM_PATHS.runtimeDirectory) === undefined) return;
   await runTool(["systemctl", "daemon-reload"], { timeoutMs: RELOAD_TIMEOUT_MS });
+}
+
+/** The parameters of the files that a reload of the unit would not apply, as `appliesAtStart` reads them. */
+export async function unreloadableFiles(unit: string, signal: AbortSignal): Promise<string[]> {
+  const words = ["show", "--property=CanReload,EnvironmentFiles", "--", unit];
+  const { stdout } = await runCommand("systemctl", words, {}, { signal, childEnvironment: {} });
+  if (/^CanReload=no$/m.test(stdout)) return [ALL_FILES];
+  return [...stdout.matchAll(ENVIRONMENT_FILE)].map(([, path, rest]) => `${FILE_PREFIX}${path}${rest ? "*" : ""}`);
 }
 
 /** `parameters`: the node parameters, with their secrets resolved. */

@@ -5,7 +5,7 @@ import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-code
 import { unknownStateText } from "../../model/history/unknown-state.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive, isFoundUnknown, isUncalled, UNKNOWN_NOTE } from "../executor/history.ts";
-import { isSurvivedReload } from "../executor/run.ts";
+import { isRefusedReload, isSurvivedReload } from "../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
 import { isProbe } from "./transition/operations.ts";
@@ -37,6 +37,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const tookMs = Math.round(result.execTimeMs);
   if (result.status === "cancelled")
     return `${operation.action} of ${subject} on ${node} was cancelled${detail(result)}`;
+  if (isRefusedReload(result)) return `${subject} needs a restart on ${node} instead of a reload${detail(result)}`;
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
   if (operation.action === "monitor" && isUncalled(result))
     return `${subject} is not monitored on ${node}. ${result.reason}`;
@@ -59,6 +60,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
 export function formatReplanReason(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
   if (result.status === "cancelled") return `${action} of ${resource.id} on ${node} was cancelled`;
+  if (isRefusedReload(result)) return `${resource.id} cannot reload on ${node}`;
   if (isFoundUnknown(result)) return `a probe could not tell whether ${resource.id} runs on ${node}`;
   return isFoundActive(result) ? `a ${formatProbe(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
 }

@@ -5,6 +5,7 @@ import { type Element, element, withAttributes } from "../../kernel/cib/element.
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
+import { RESTART_REQUESTED } from "../../model/edits/restart.ts";
 import { appliesAtStart } from "../../model/files/parameters.ts";
 import { DOUBT, type Doubt, readDoubt } from "../../model/history/doubts.ts";
 import {
@@ -24,7 +25,7 @@ import { recordedReload } from "../../model/history/reload.ts";
 import { PROGRESS } from "../../model/history/stop-rules.ts";
 import type { ParameterNotes } from "../calls.ts";
 import { isProbeOperation, type Operation, type OperationResult, type OperationStatus } from "../operation.ts";
-import { isSurvivedReload } from "./run.ts";
+import { isRefusedReload, isSurvivedReload } from "./run.ts";
 
 /** The feature set of Pacemaker 2.1.5. */
 export const CRM_FEATURE_SET = "3.16.2";
@@ -49,7 +50,7 @@ export function expectedRc(operation: Operation): number {
 
 /** True for an unexpected exit code or an incomplete execution. */
 export function isFailure(result: OperationResult): boolean {
-  if (result.status === "cancelled") return false;
+  if (result.status === "cancelled" || isRefusedReload(result)) return false;
   return result.status !== "done" || withoutDegradation(result.rc) !== expectedRc(result.operation);
 }
 
@@ -129,7 +130,7 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
   if (restart !== undefined && operation.intervalMs === 0) {
     const names = restart.split(" ");
     attributes["op-force-restart"] = ` ${restart} `;
-    attributes["op-restart-digest"] = digestOf((name) => names.includes(name) || appliesAtStart(name));
+    attributes["op-restart-digest"] = digestOf((name) => names.includes(name) || appliesAtStart(name, restart));
   }
   if (secret !== undefined) {
     const names = secret.split(" ");
@@ -322,7 +323,9 @@ function entryOf(
   const { operation } = result;
   const { task, key } = historyName(result, previous);
   const migration = task === "migrate_to" || task === "migrate_from";
-  const isAsExpected = result.status === "done" && result.rc === expectedRc(operation) && !isSurvivedReload(result);
+  const needsRestart = isRefusedReload(result);
+  const rc = needsRestart ? OCF.ok : result.rc;
+  const isAsExpected = result.status === "done" && rc === expectedRc(operation) && !isSurvivedReload(result);
 
   const entry: NewEntry = {
     id,
@@ -332,7 +335,7 @@ function entryOf(
     reason: isAsExpected ? "" : result.reason,
     node: nodeName,
     callId: result.callId,
-    result: result.rc,
+    result: rc,
     status: statusNumber(result.status),
     intervalMs: operation.intervalMs,
     epochSeconds: Math.floor(result.startedEpochMs / 1000),
@@ -343,7 +346,8 @@ function entryOf(
     ...(migration
       ? given({ migrate_source: operation.meta["migrate_source"], migrate_target: operation.meta["migrate_target"] })
       : {}),
-    "op-digest": digest(operation),
-    ...noteAttributes(operation, digest),
+    ...(needsRestart
+      ? { "op-digest": RESTART_REQUESTED }
+      : { "op-digest": digest(operation), ...noteAttributes(operation, digest) }),
   });
 }

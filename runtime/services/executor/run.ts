@@ -360,6 +360,11 @@ export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: num
   return state && { rc: stateCode(state, false), atMs: nowMs };
 }
 
+/** True if a plugin cannot apply a change by a reload. That is no failure: its service is restarted instead. */
+export function isRefusedReload({ operation, rc, status }: OperationResult): boolean {
+  return isReload(operation.action) && isNative(operation.resource) && status === "done" && rc === OCF.unimplemented;
+}
+
 /** True for a failed reload that left the service running. */
 export function isSurvivedReload({ operation, rc, status, reason }: OperationResult): boolean {
   return (

@@ -3,6 +3,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { appliesAtStart, changedNodeParameters } from "../../model/files/parameters.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD } from "../calls.ts";
 import { exitStatusOf, isNative } from "../executor/ocf.ts";
@@ -118,7 +119,9 @@ function withoutUnappliedChange(
   const { renames = new Map() } = attempt;
   const wanted = withCurrentNames(parameters, renames);
   const running = withCurrentNames(started.parameters, renames);
-  const names = attempt.outcome.notes?.restart?.filter((name) => wanted[name] !== running[name]) ?? [];
+  const listed = attempt.outcome.notes?.restart ?? [];
+  const ofNode = changedNodeParameters(running, wanted).filter((name) => appliesAtStart(name, listed.join(" ")));
+  const names = [...new Set([...listed.filter((name) => wanted[name] !== running[name]), ...ofNode])];
   if (names.length === 0) return attempt;
   const reason = `A change of ${names.join(", ")} needs a restart.`;
   return withOutcome(attempt, { outcome: "error", code: "unimplemented", reason });

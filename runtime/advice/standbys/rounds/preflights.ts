@@ -124,7 +124,7 @@ interface Publication {
 /** Compares two results without their numbers, because programs put times and pids into their messages. */
 function isSame(one: Preflight | undefined, other: Preflight): boolean {
   const masked = (result: Preflight | undefined) => JSON.stringify(result ?? null).replace(/\d+/g, "0");
-  return masked(one) === masked(other);
+  return masked(one) === masked(other) && one?.editedFiles?.join() === other.editedFiles?.join();
 }
 
 /** Whether the last check has found a problem or a doubt. */
@@ -140,12 +140,12 @@ function needsSurvey({ plan, isSurveyed }: Entry): boolean {
   return plan !== undefined && !isSurveyed;
 }
 
-/** A running resource is checked only with its survey, or while it has a problem. Any other is, unless unsettled. */
 /** The check of an unmanaged resource writes nothing, because a person may be running it. */
 function hasFiles({ target }: Entry): boolean {
   return isManaged(target.resource.meta) && [...target.parameters.keys()].some(isFileParameter);
 }
 
+/** A running resource is checked only for its survey, a problem or its files. Any other is, unless unsettled. */
 function needsCheck(entry: Entry): boolean {
   return isRunning(entry.presence)
     ? needsSurvey(entry) || isUnready(entry) || hasFiles(entry)

@@ -54,7 +54,12 @@ export async function runSet(io: CliIo, flags: SetFlags, id: string, words: read
     const input = path && source ? { path, content: readSource(source) } : await inPlace(resolve(word), names);
     inputs.push({ ...input, ...given({ owner: flags.owner, mode: flags.mode, private: flags.private }) });
   }
-  await runChange(io, { ...flags, wait: true }, (session) => setFiles(session, id, inputs, flags));
+  await runChange(io, { ...flags, wait: true }, (session) => setFiles(session, id, inputs, flags), {
+    lines: ({ warnings, summary, notes, deferred }) => [...warnings, summary, ...notes, ...deferred],
+    data: ({ changed, summary, notes, version, warnings, deferred }) => {
+      return { changed, summary, notes, version, warnings, deferred };
+    },
+  });
 }
 
 export function runDelete(io: CliIo, flags: ChangeOptions, id: string, paths: readonly string[]): Promise<void> {

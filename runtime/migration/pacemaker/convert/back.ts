@@ -7,6 +7,7 @@ import { propertiesOf } from "../../../model/cib/properties.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { commandLine } from "../../../model/command-line.ts";
+import { hasNodeParameters } from "../../../model/files/configured.ts";
 import { KINDS } from "../../../model/plugin-kinds.ts";
 import { RECORD_PREFIX } from "../../../model/records/safety-state.ts";
 import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
@@ -78,6 +79,11 @@ function checkPlugins(draft: Draft): void {
   }
 }
 
+function checkFiles(draft: Draft): void {
+  const text = `Pacemaker keeps no files and passes no credentials. Run "systole file delete" for each file, which leaves it on the disks, and remove the parameters credential:NAME.`;
+  if (hasNodeParameters(draft.cib)) draft.report(blocking("owned-files", text));
+}
+
 function checkTagRoles(draft: Draft): void {
   for (const { name, tags } of aclEntries(draft.cib)) {
     for (const tag of tags) {
@@ -113,6 +119,7 @@ export function convertBack(cib: Element, survey: Survey, epochMs = Date.now()):
   dropOwnRecords(draft);
   const secrets = convertSecretsBack(draft);
   checkPlugins(draft);
+  checkFiles(draft);
   checkNodes(draft, before);
   checkTagRoles(draft);
   draft.setProperty("maintenance-mode", "true");

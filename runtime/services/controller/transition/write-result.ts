@@ -2,14 +2,14 @@
 
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive, isFoundUnknown, isUncalled } from "../../executor/history.ts";
-import { isSurvivedReload } from "../../executor/run.ts";
+import { isRefusedReload, isSurvivedReload } from "../../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../../operation.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 
-/** Writes the history and the fail count, and logs the result. Returns true for a failure that changes the plan. */
+/** Writes the history and the fail count, and logs the result. Returns true if the result changes the plan. */
 export function writeResult(
   result: OperationResult,
   pending: PendingOperation | undefined,
@@ -36,7 +36,8 @@ export function writeResult(
   // A probe that finds the service running changes the plan, but is logged as no failure. A failed reload that the
   // service has survived is logged as a failure, but does not change the plan.
   const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
-  const code = `${action}-${isBad ? "failed" : result.status === "cancelled" ? "cancelled" : "done"}`;
+  const isUndone = result.status === "cancelled" || isRefusedReload(result);
+  const code = `${action}-${isBad ? "failed" : isUndone ? "cancelled" : "done"}`;
   const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   const isUnmonitored = !isBad && isUncalled(result);
@@ -49,5 +50,5 @@ export function writeResult(
   // The event comes first, because the earlier failures decide whether it is a repetition.
   writer.writeForView([...history, ...failure], onCommit);
   context.onResult(result);
-  return failed;
+  return failed || isRefusedReload(result);
 }

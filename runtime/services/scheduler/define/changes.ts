@@ -156,7 +156,8 @@ function callDigest(definitions: Definitions, call: Call, names: string | undefi
   const known = parameters === primitive.parameters ? primitive.digests : [];
   for (const digest of known) if (digest.timeoutMs === timeoutMs && digest.names === names) return digest.value;
 
-  const counts = names === undefined ? undefined : (name: string) => isListed(names, name) || appliesAtStart(name);
+  const counts =
+    names === undefined ? undefined : (name: string) => isListed(names, name) || appliesAtStart(name, names);
   const value = digestOf(definitions, digestedValues(call), counts);
   known.push({ timeoutMs, names, value });
   return value;

@@ -307,6 +307,8 @@ test("the way back exports Systole's agents, and is blocked by what Pacemaker ca
   assert.deepEqual(blockers(backWith("</resources>", primitive("db", "ocf:site:db", { key: "secret:file:/k" }))), [
     "secret-reference",
   ]);
+  const owner = primitive("web", "ocf:systole:nginx", { "file:/etc/site.conf": `root 0644 1 ${"0".repeat(64)}` });
+  assert.deepEqual(blockers(backWith("</resources>", owner)), ["owned-files"]);
   const acls = '<acls><acl_target id="ann"><role id="systole-operate-shop"/></acl_target></acls>';
   assert.deepEqual(blockers(backWith("</configuration>", acls)), ["acl-tag-role"]);
   assert.deepEqual(blockers(backWith("</configuration>", '<alerts><alert id="a" path="systole:email"/></alerts>')), [

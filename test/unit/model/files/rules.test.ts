@@ -8,8 +8,8 @@ import { spreadsFile } from "../../../../runtime/model/acl/secret-references.ts"
 import { fileOf, parameterOf } from "../../../../runtime/model/files/parameters.ts";
 import { refusedFiles } from "../../../../runtime/model/files/rules.ts";
 
-const valueOf = (size = 1, digit = "a") => `root:root 0644 ${size} ${digit.repeat(64)}`;
-const file = (path, ...value) => ({ [`file:${path}`]: valueOf(...value) });
+const written = (size = 1, digit = "a") => `root:root 0644 ${size} ${digit.repeat(64)}`;
+const file = (path, ...value) => ({ [`file:${path}`]: written(...value) });
 const set = (id, values, inner = "") => {
   const pairs = Object.entries(values).map(
     ([name, value], at) => `<nvpair id="${id}-${at}" name="${name}" value="${value}"/>`,
@@ -38,7 +38,7 @@ const REFUSED = {
   "a file below a file": web({ ...file("/etc/a"), ...file("/etc/a/b") }),
   "a file above 1 MiB": web(file("/etc/a", 2 ** 20 + 1)),
   "65 MiB": web(many(65)),
-  "a set-id mode": web({ "file:/etc/a": valueOf().replace("0644", "4755") }),
+  "a set-id mode": web({ "file:/etc/a": written().replace("0644", "4755") }),
   "a file of a group": `<group id="g">${set("g", file("/etc/a"))}${web({})}</group>`,
   "a file of an operation": primitive(
     "web",
@@ -79,7 +79,7 @@ test("whatever value is read as a file is written back unchanged", () => {
     "",
     "\n",
   );
-  const mutated = fc.tuple(fc.nat(4), word).map(([at, text]) => valueOf().split(" ").toSpliced(at, 1, text).join(" "));
+  const mutated = fc.tuple(fc.nat(4), word).map(([at, text]) => written().split(" ").toSpliced(at, 1, text).join(" "));
   const isKept = (value) => {
     const read = fileOf("file:/a", value);
     return read === undefined || parameterOf(read)[1] === value;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { RESTART_REQUESTED } from "../../../../runtime/model/edits/restart.ts";
 import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
@@ -41,7 +42,7 @@ function exitStatusAfter(operation: Operation, ...outcomes: readonly AgentOutcom
   return next.exit;
 }
 
-function recorded(operation: Operation, exitStatus: ExitStatus): readonly string[] {
+function historyAfter(operation: Operation, exitStatus: ExitStatus) {
   const result = {
     operation,
     ...exitStatus,
@@ -52,7 +53,11 @@ function recorded(operation: Operation, exitStatus: ExitStatus): readonly string
     execTimeMs: 0,
     queueTimeMs: 0,
   };
-  const history = recordResult(undefined, result, "n1", () => "digest");
+  return recordResult(undefined, result, "n1", () => "digest");
+}
+
+function recorded(operation: Operation, exitStatus: ExitStatus): readonly string[] {
+  const history = historyAfter(operation, exitStatus);
   const parents = ["lrm_resources", "lrm", "node_state", "status", "cib"];
   const cib = parents.reduce((child, name) => element(name, {}, [child]), history);
   return failedReloads(cib).map(({ resource, node, reason }) => `${resource} ${node} ${reason}`);
@@ -87,9 +92,18 @@ test("a reload gets its whole timeout, and the service is checked even after tha
   assert.deepEqual(next, { next: "call", verb: "monitor", timeoutMs: RELOAD_READ_BACK_MS });
 });
 
-test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
+test("scripts fail as under Pacemaker", () => {
   const script = reload("heartbeat");
   assert.equal(exitStatusAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
   assert.deepEqual(recorded(script, exitStatusAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
-  assert.equal(exitStatusAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
+});
+
+test("a plugin that cannot reload is restarted, and has not failed", () => {
+  const exitStatus = exitStatusAfter(reload(), { outcome: "error", code: "unimplemented", reason: "no reload" });
+  const entries = historyAfter(reload(), exitStatus).children.map(({ attributes }) => attributes);
+  assert.deepEqual(
+    entries.map((entry) => [entry["id"], entry["rc-code"], entry["op-digest"]]),
+    [["web_last_0", "0", RESTART_REQUESTED]],
+  );
+  assert.deepEqual(recorded(reload(), exitStatus), []);
 });

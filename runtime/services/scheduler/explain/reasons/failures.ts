@@ -3,6 +3,7 @@
 import { given } from "../../../../kernel/objects.ts";
 import { OCF, ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
+import { isNodeParameter } from "../../../../model/files/parameters.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
 import { isCancelledStart, STATUS } from "../../../../model/history/entries.ts";
 import { oneLine } from "../../../../model/one-line.ts";
@@ -88,7 +89,10 @@ export function changeReason({ definitions }: Cluster, { primitive }: Instance, 
   const added = parameters.find(([name]) => digestWithout(name) === recorded)?.[0];
   if (added !== undefined) return { ...about, text: `its parameter ${added} was added since it was started` };
 
-  const names = fact.changed === "restart" ? [...new Set(attributes?.["op-force-restart"]?.match(/\S+/g))] : [];
+  const listed = fact.changed === "restart" ? [...new Set(attributes?.["op-force-restart"]?.match(/\S+/g))] : [];
+  // Files and credentials need a restart without being listed.
+  const hasOthers = parameters.some(([name]) => isNodeParameter(name));
+  const names = hasOthers ? [] : listed.filter((name) => !isNodeParameter(name));
   const which =
     names.length === 0 ? "its parameters have" : `a parameter that cannot be reloaded (${names.join(", ")}) has`;
   return { ...about, text: `${which} changed since it was started` };
