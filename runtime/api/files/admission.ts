@@ -2,9 +2,10 @@
 // agent of each service checks them on one node, which then has its old files again.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { RefusalCode } from "../../kernel/error-codes.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, RefusalCode } from "../../kernel/messages.ts";
+import type { ChangeOutcome } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";

@@ -54,6 +54,7 @@ const missesNothing: Rule = () => false;
 const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted" | "disk-low", Rule>> = {
   preflight: (coverage, subject) => coverage.missesCheck(subject),
   restart: (coverage, subject) => coverage.missesCheck(subject),
+  "file-edited": (coverage, subject) => coverage.missesCheck(subject),
   "local-data": (coverage, subject) => coverage.missesData(subject),
   "mount-not-tied": (coverage, subject) => coverage.missesData(subject),
   "missing-file": (coverage, subject) => coverage.missesFiles(subject),
