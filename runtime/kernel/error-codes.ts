@@ -160,7 +160,7 @@ export const ERROR_CODES = {
   "members-refused": ["failed", "The membership or key change was refused or is incomplete."],
   "secret-unstored": ["failed", "A member could not store the secret, so it was not changed."],
   "file-unstored": ["failed", "A member could not store the content of a file, so nothing was changed."],
-  "file-refused": ["data", "The service refuses its new files, or they would replace its data."],
+  "file-refused": ["failed", "The service refuses its new files, or they would replace its data."],
   "quorum-loss": ["failed", "Stopping the node would cost the cluster its quorum."],
   "cluster-active": ["failed", "The node is running, or its cluster may still count on it."],
   unmanaged: ["failed", "The resource is unmanaged or in maintenance."],

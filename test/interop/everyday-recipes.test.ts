@@ -157,7 +157,7 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     const pids = await everywhere("cat /run/nginx.pid");
 
     writeFileSync(join(live, "fullchain.pem"), "truncated");
-    assert.deepEqual([await hook(), await served()], [65, ["first", "first"]]);
+    assert.deepEqual([await hook(), await served()], [1, ["first", "first"]]);
 
     await issue("second");
     assert.deepEqual([await hook(), await served()], [0, ["second", "second"]]);

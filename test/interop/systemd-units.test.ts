@@ -306,7 +306,9 @@ test("a unit that the cluster owns gets a secret as a credential, which systemd 
   const unit = (mark: string) =>
     `printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "cp %d/db /run/${mark}; exec sleep infinity"' >/run/source
     systole file set app /run/systemd/system/app.service=/run/source`;
-  await sh(`echo hunter2-hunter2 | systole secret set db
+  // systemd mounts the credentials from a child, and expects a container to share its mounts.
+  await sh(`mount --make-shared /run
+    echo hunter2-hunter2 | systole secret set db
     systole resource create app systemd-unit --param unit=app.service --param credential:db=secret:cluster:db --disabled
     ${unit("first")}
     systole resource start app --wait`);

@@ -57,11 +57,14 @@ export function isUnitFile(path: string): boolean {
 
 /**
  * Whether only a start applies this node parameter: systemd reads a unit and its credentials then. `restartNames` is
- * the list of the history entry. There, a file's name that ends with "*" stands for all that begin alike.
+ * the list of the history entry. There, a file's name may have one "*", which stands for any text.
  */
 export function appliesAtStart(name: string, restartNames: string): boolean {
   if (!isFileParameter(name)) return isCredentialParameter(name);
-  const covers = (listed: string) => listed.endsWith("*") && name.startsWith(listed.slice(0, -1));
+  const covers = (listed: string) => {
+    const [head = "", tail] = listed.split("*");
+    return tail === undefined ? name === head : name.startsWith(head) && name.endsWith(tail);
+  };
   return isUnitFile(name.slice(FILE_PREFIX.length)) || restartNames.split(" ").some(covers);
 }
 

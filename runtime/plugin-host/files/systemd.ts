@@ -13,8 +13,9 @@ import { SYSTEM_PATHS } from "../classes/service-common.ts";
 
 /** systemd reads all units again, which takes seconds on a busy machine. */
 const RELOAD_TIMEOUT_MS = 90_000;
-/** Captures the path up to a wildcard or a space, and what follows. */
-const ENVIRONMENT_FILE = /^EnvironmentFiles=([^*?[ \n]+)(.*) \(ignore_errors=/gm;
+const ENVIRONMENT_FILE = /(?<=^EnvironmentFiles=).*(?= \(ignore_errors=)/gm;
+/** From the first to the last wildcard. A space counts as one, because it separates the names in the history. */
+const WILDCARDS = /[*?[ ](.*[*?\] ])?/;
 
 function pathsOf(unit: string) {
   return {
@@ -33,7 +34,7 @@ export async function unreloadableFiles(unit: string, signal: AbortSignal): Prom
   const words = ["show", "--property=CanReload,EnvironmentFiles", "--", unit];
   const { stdout } = await runCommand("systemctl", words, {}, { signal, childEnvironment: {} });
   if (/^CanReload=no$/m.test(stdout)) return [ALL_FILES];
-  return [...stdout.matchAll(ENVIRONMENT_FILE)].map(([, path, rest]) => `${FILE_PREFIX}${path}${rest ? "*" : ""}`);
+  return (stdout.match(ENVIRONMENT_FILE) ?? []).map((path) => `${FILE_PREFIX}${path.replace(WILDCARDS, "*")}`);
 }
 
 /** `parameters`: the node parameters, with their secrets resolved. */
@@ -58,5 +59,6 @@ export async function removeCredentials(unit: string): Promise<void> {
   const { values, dropIn } = pathsOf(unit);
   await rm(values, { recursive: true, force: true });
   await rm(dropIn, { force: true });
-  await reloadSystemd();
+  // Not awaited: a busy systemd must not cost the stop its timeout.
+  reloadSystemd().catch(() => undefined);
 }
