@@ -114,7 +114,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
   await t.test("a blank machine gets the files and the key", async () => {
     await lab.control("kill", "n2");
     const token = await eventually(
-      async () => /cluster join (\S+)/.exec(await sh("systole member replace n2"))?.[1],
+      async () => /cluster join (\S+)/.exec(await sh("systole fence confirm n2 --yes; systole member replace n2"))?.[1],
       "n2 may be replaced",
     );
     for (const layer of ["etc", "usr", "var"]) rmSync(lab.path("n2", layer), { recursive: true });

@@ -9,6 +9,7 @@ import { type Source, sources } from "./sources.ts";
 const FOREIGN = [
   "authoring/real-service/verdicts.ts",
   "cli/suggestions.ts",
+  "client/files/contents.ts",
   "formats/foreign.ts",
   "migration/import/heartbeat-file.ts",
   "migration/import/keepalived/scripts.ts",

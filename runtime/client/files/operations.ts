@@ -17,6 +17,8 @@ import { isActive } from "../resources/state.ts";
 import { queryCib, type Session } from "../session.ts";
 import { describeFiles, type FileInput, readContent } from "./contents.ts";
 
+const NOT_TAKEN_BACK = "The resource keeps its new files.";
+
 /** The node checks this too, but a preview does not reach it. */
 const checkRules: Check = async (_, after) => {
   const text = refusedFiles(after);
@@ -42,7 +44,7 @@ export async function setFiles(
     check: checkRules,
     contents,
     force,
-    goal: () => ({ kind: "settled", mayBeDeferred: true }),
+    goal: () => ({ kind: "settled", mayBeDeferred: true, otherwise: NOT_TAKEN_BACK }),
     onFailure: (error, change, options) => takeBack(session, id, change, error, options),
   });
 }
@@ -81,7 +83,7 @@ async function takeBack(session: Session, id: string, change: CibPair, error: Sy
         return `Taking the change back has failed too: ${second.message}`;
       },
     );
-  const details = [...error.details.filter((line) => !line.includes("stays in force")), outcome];
+  const details = [...error.details.filter((line) => line !== NOT_TAKEN_BACK), outcome];
   return new SystoleError("file-refused", error.message, { details });
 }
 
