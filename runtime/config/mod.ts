@@ -63,7 +63,7 @@ export interface FileOptions {
   readonly owner?: string;
   /** Default: `"0644"`, or `"0600"` for a private file. */
   readonly mode?: string;
-  /** Treats the content as a secret. Default: true if it has a private key, or is private already. */
+  /** Treats the content as a secret. Default: true if it has a private key, is private already, or is new and not for all to read. */
   readonly private?: boolean;
 }
 

@@ -78,8 +78,13 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
   });
 
   await t.test("a change that skips the check is taken back when the reload fails", async () => {
-    assert.match(await fails(`systole file set web ${SITE}=s --force`), /servr/);
+    await sh("echo '# mine' >/etc/nginx/conf.d/mine.conf", "n2");
+    const added = "/etc/nginx/conf.d/new.conf=s /etc/nginx/conf.d/mine.conf=s";
+    assert.match(await fails(`systole file set web ${SITE}=s ${added} --force`), /servr/);
     await everywhere("one");
+    const isClean = async (node) => (await lab.attempt(node, "grep -r servr /etc/nginx/conf.d")).code === 1;
+    for (const node of NODES) await eventually(() => isClean(node), `${node} has its old files`);
+    assert.equal(await sh("cat /etc/nginx/conf.d/mine.conf; rm /etc/nginx/conf.d/mine.conf", "n2"), "# mine");
     assert.deepEqual([await fetched(), await master()], ["one n1", pid]);
   });
 
@@ -129,7 +134,8 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
 
   await t.test("nothing is written in maintenance, and a deleted file stays", async () => {
     await sh("systole maintenance on");
-    await setSite("five");
+    await assert.rejects(setSite("five"), /--force/);
+    await sh(`systole file set web ${SITE}=s --force`);
     await lab.attempt("n1", "systole doctor");
     await everywhere("four");
     await sh("systole maintenance off --wait");

@@ -301,6 +301,17 @@ test("a file of a unit is reloaded, unless the unit has no reload or reads it as
   assert.deepEqual(failures(), []);
 });
 
+test("a unit that fails with its first file gets back the one that was there", { skip }, async (t) => {
+  const unit = "[Service]\nExecStart=/bin/sh -c 'grep -q good /run/conf && exec sleep infinity'\n";
+  const { sh, show } = await startSite(t, () => ({ "app.service": unit }));
+  await sh(`echo good >/run/conf; systole resource create app ${AGENTS.agent("app.service")} --wait`);
+
+  await assert.rejects(sh("echo typo >/run/s; systole file set app /run/conf=/run/s"));
+  assert.deepEqual([await sh("cat /run/conf"), show("ActiveState", "app")], ["good", "active"]);
+  assert.deepEqual(JSON.parse(await sh("systole file list --json")).files, []);
+  assert.doesNotMatch(await sh("systole config export"), /withdrawn/);
+});
+
 test("a unit that the cluster owns gets a secret as a credential, which systemd does not show", { skip }, async (t) => {
   const { sh, show } = await startSite(t, () => ({}));
   const unit = (mark: string) =>

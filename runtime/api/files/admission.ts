@@ -135,7 +135,15 @@ async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, momen
 }
 
 async function trialProblem(resource: string, deps: FileAdmissionDeps, change: Change): Promise<string | undefined> {
-  for (const site of sitesFor(resource, membersOf(deps), change)) {
+  const members = membersOf(deps);
+  const sites = sitesFor(resource, members, change);
+  const isPaused = ({ name }: Member) =>
+    targetsOn(change.after, name, change.moment).get(resource)?.isPaused === true &&
+    (presencesIn(findNodeState(change.before, name)).get(resource) ?? "stopped") !== "stopped";
+  if (sites.length === 0 && members.some(isPaused))
+    return `The new files of ${resource} cannot be checked in maintenance. End it first, or add --force.`;
+
+  for (const site of sites) {
     const verdict = await tryOn(site, deps, change);
     if (verdict === "accepted") return undefined;
     if (verdict !== undefined) return `${resource} refuses the new files on ${site.name}: ${verdict.objection}`;

@@ -25,8 +25,13 @@ export interface FileInput {
   readonly owner?: string;
   /** Such as `0640`. Default: `0644`, or `0600` for a private file. */
   readonly mode?: string;
-  /** Treats the content as a secret. Default: true if it has a private key. */
+  /** Treats the content as a secret. Default: true if it has a private key, or is new and not for all to read. */
   readonly private?: boolean;
+}
+
+export interface SourcedFile extends FileInput {
+  /** The mode of the file from which the content was read. */
+  readonly sourceMode?: string;
 }
 
 export interface DescribedFiles {
@@ -43,6 +48,11 @@ export async function readContent(session: ContentSession, digest: string): Prom
 export async function storeContents(session: ContentSession, contents: Contents): Promise<void> {
   for (const content of contents.values())
     await session.call("file-store", { content: Buffer.from(content).toString("base64") }, TIMEOUT);
+}
+
+/** Whether a mode keeps other users from reading. */
+export function isHidden(mode: string): boolean {
+  return /[0-3]$/.test(mode);
 }
 
 /** The owner and mode to use. @throws SystoleError `bad-value` */
@@ -67,7 +77,7 @@ async function salted(session: ContentSession, bytes: Buffer, present: OwnedFile
 /** `present`: the files of the configuration. @throws SystoleError `bad-value`, `too-large` */
 export async function describeFiles(
   session: ContentSession,
-  inputs: readonly FileInput[],
+  inputs: readonly SourcedFile[],
   present: readonly OwnedFile[],
 ): Promise<DescribedFiles> {
   const known = new Map(present.map((file) => [file.path, file]));
@@ -81,7 +91,8 @@ export async function describeFiles(
     if (bytes.length > MAX_FILE_BYTES) throw tooLarge(path);
 
     const former = known.get(path);
-    const isPrivate = input.private ?? (former?.isPrivate === true || PRIVATE_KEY.test(bytes.toString("latin1")));
+    const wasPrivate = former?.isPrivate ?? isHidden(input.mode ?? input.sourceMode ?? "0644");
+    const isPrivate = input.private ?? (wasPrivate || PRIVATE_KEY.test(bytes.toString("latin1")));
     const content = isPrivate ? await salted(session, bytes, former) : bytes;
     const digest = digestOf(content);
     files.push({ path, ...accessOf(input, isPrivate, former), size: bytes.length, digest, isPrivate });

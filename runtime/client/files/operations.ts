@@ -1,6 +1,7 @@
 // Sets, reads, lists and deletes the files that resources own.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { deleteFileEdits, fileEdits } from "../../model/edits/files.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { primitiveOf } from "../../model/edits/update.ts";
@@ -15,7 +16,7 @@ import { Change } from "../change/change.ts";
 import type { Check, CibPair, WaitOptions } from "../change/types.ts";
 import { isActive } from "../resources/state.ts";
 import { queryCib, type Session } from "../session.ts";
-import { describeFiles, type FileInput, readContent } from "./contents.ts";
+import { describeFiles, readContent, type SourcedFile } from "./contents.ts";
 
 const NOT_TAKEN_BACK = "The resource keeps its new files.";
 
@@ -33,18 +34,23 @@ const checkRules: Check = async (_, after) => {
 export async function setFiles(
   session: Session,
   id: string,
-  inputs: readonly FileInput[],
+  inputs: readonly SourcedFile[],
   { force = false }: { readonly force?: boolean } = {},
 ): Promise<Change> {
   const { cib } = await queryCib(session);
-  orThrow(primitiveOf(cib, id));
+  const primitive = idOf(orThrow(primitiveOf(cib, id)).element);
   const { files, contents } = await describeFiles(session, inputs, ownedFiles(cib));
   return new Change(session, {
     edit: (now) => fileEdits(now, id, files, []),
     check: checkRules,
     contents,
     force,
-    goal: () => ({ kind: "settled", mayBeDeferred: true, otherwise: NOT_TAKEN_BACK }),
+    goal: (before) => ({
+      kind: "settled",
+      mayBeDeferred: true,
+      otherwise: NOT_TAKEN_BACK,
+      ...(isRunning(before, id) && { endsAtFailureOf: primitive }),
+    }),
     onFailure: (error, change, options) => takeBack(session, id, change, error, options),
   });
 }
@@ -65,12 +71,8 @@ async function takeBack(session: Session, id: string, change: CibPair, error: Sy
     const later = new Set(changedFiles(after, now).map(({ path }) => path));
     const paths = changedFiles(before, after).flatMap(({ path }) => (later.has(path) ? [] : path));
     const restored = paths.flatMap((path) => former.get(path) ?? []);
-    return fileEdits(
-      now,
-      id,
-      restored,
-      paths.filter((path) => !former.has(path)),
-    );
+    const added = paths.filter((path) => !former.has(path));
+    return fileEdits(now, id, restored, added, true);
   };
 
   const outcome = await new Change(session, { edit, force: true, goal: () => ({ kind: "running", resources: [id] }) })

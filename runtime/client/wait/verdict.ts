@@ -234,6 +234,8 @@ export class Verdict {
   /** A problem that the cluster does not recover from by itself, although it stays busy. */
   #finalProblem(now: Snapshot): Shortfall | undefined {
     const { repeated, all } = this.#failures;
+    const fatal = all.find(({ resource }) => resource === this.#goal.endsAtFailureOf);
+    if (fatal !== undefined) return { resource: fatal.resource, text: failureText(fatal), isExplained: true };
     if (repeated !== undefined) {
       const { resource, node } = repeated;
       return { resource, text: `${resource} keeps failing on ${node}.`, isExplained: true };

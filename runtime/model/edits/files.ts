@@ -2,21 +2,32 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { ownedFiles } from "../files/configured.ts";
-import { FILE_PREFIX, type OwnedFile, parameterOf } from "../files/parameters.ts";
+import { FILE_PREFIX, markOf, type OwnedFile, parameterOf, WITHDRAWN } from "../files/parameters.ts";
 import { didYouMean } from "../nearest.ts";
 import { abridged } from "../values/wording.ts";
-import { deleteOption, parametersOf, readOptions, setOptions } from "./options.ts";
+import { metaTarget } from "./meta.ts";
+import { deleteOption, type OptionTarget, parametersOf, readOptions, setOption, setOptions } from "./options.ts";
 import { type EditResult, plan } from "./plan.ts";
 import { primitiveOf } from "./update.ts";
 
 const NAMED_PATHS = 3;
 
-/** `removed`: paths. All of it is one change. */
+function markEdits(cib: Element, meta: OptionTarget, removed: readonly string[], withdraws: boolean) {
+  if (removed.length === 0) return [];
+
+  const marks = ownedFiles(cib).flatMap((file) => (removed.includes(file.path) ? markOf(file) : []));
+  const others = (readOptions(meta)[WITHDRAWN]?.split(" ") ?? []).filter((mark) => !marks.includes(mark));
+  const value = [...others, ...new Set(withdraws ? marks : [])].join(" ");
+  return value === "" ? deleteOption(meta, WITHDRAWN) : setOption(cib, meta, WITHDRAWN, value);
+}
+
+/** `removed`: paths. `withdraws`: the nodes put back what was there before those files. All of it is one change. */
 export function fileEdits(
   cib: Element,
   id: string,
   files: readonly OwnedFile[],
   removed: readonly string[],
+  withdraws = false,
 ): EditResult {
   const place = primitiveOf(cib, id);
   if ("refused" in place) return place;
@@ -27,6 +38,7 @@ export function fileEdits(
   const edits = [
     ...setOptions(cib, target, changed.map(parameterOf)),
     ...removed.flatMap((path) => deleteOption(target, `${FILE_PREFIX}${path}`)),
+    ...markEdits(cib, metaTarget(place), removed, withdraws),
   ];
 
   const owner = place.element.attributes["id"];

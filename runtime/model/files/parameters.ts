@@ -18,6 +18,13 @@ export const FILE_PREFIX = "file:";
 export const ALL_FILES = `${FILE_PREFIX}*`;
 export const CREDENTIAL_PREFIX = "credential:";
 
+/**
+ * The meta attribute that lists the first versions of files whose change was taken back, each by `markOf`. A node that
+ * has written one puts back what was there before.
+ */
+export const WITHDRAWN = "systole-withdrawn-files";
+const MARK_CHARACTERS = 12;
+
 const NAME = "[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}";
 const OWNER = new RegExp(`^${NAME}(:${NAME})?$`);
 const FILE_VALUE = /^(\S+) (0[0-7]{3}) (0|[1-9]\d{0,9}) ([0-9a-f]{64})( private)?$/;
@@ -88,6 +95,15 @@ export function fileOf(name: string, value: string): OwnedFile | undefined {
     digest,
     isPrivate: mark !== undefined,
   };
+}
+
+export function markOf({ digest }: Pick<OwnedFile, "digest">): string {
+  return digest.slice(0, MARK_CHARACTERS);
+}
+
+/** `meta`: the meta attributes of a call. */
+export function withdrawnIn(meta: Parameters): string[] {
+  return meta[WITHDRAWN.replaceAll("-", "_")]?.match(/\S+/g) ?? [];
 }
 
 export function filesIn(parameters: Parameters): OwnedFile[] {

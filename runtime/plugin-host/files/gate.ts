@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { isNodeParameter } from "../../model/files/parameters.ts";
+import { isNodeParameter, withdrawnIn } from "../../model/files/parameters.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { StartRecords } from "../../services/start-records/records.ts";
 import type { InstallerDeps } from "./installer.ts";
@@ -24,8 +24,8 @@ export class FilesGate {
   }
 
   /** Undefined for a call without files and credentials. */
-  for({ parameters }: Pick<AgentCall, "parameters">): Promise<ResourceFiles> | undefined {
-    return Object.keys(parameters).some(isNodeParameter) ? this.#load() : undefined;
+  for({ parameters, meta }: Pick<AgentCall, "parameters" | "meta">): Promise<ResourceFiles> | undefined {
+    return Object.keys(parameters).some(isNodeParameter) || withdrawnIn(meta).length > 0 ? this.#load() : undefined;
   }
 
   #load(): Promise<ResourceFiles> {

@@ -1,6 +1,7 @@
 // Brings the files of a resource on this node's disk to the state that its parameters name. The files of one call
 // change together or not at all, also through a crash, and a person's file is kept beside its replacement.
 
+import { baseId } from "../../model/cib/resources.ts";
 import { bytesOf, isUnitFile, type OwnedFile, parameterOf } from "../../model/files/parameters.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -20,6 +21,8 @@ export interface InstallerDeps extends Pick<NodeAccess, "onEvent" | "readContent
 export interface Order {
   readonly resource: string;
   readonly files: readonly OwnedFile[];
+  /** The marks of the first versions that were taken back. */
+  readonly withdrawn?: readonly string[];
   /** Leaves an edit by hand in place, unless the configured file has changed since. */
   readonly sparesEdits?: boolean;
   readonly signal: AbortSignal;
@@ -103,6 +106,7 @@ export class Installer {
       const { staged } = prepared;
       let isFinal = false;
       try {
+        await this.#withdraw(disk, order);
         await this.#prepare(disk, order, prepared);
         if (staged.length > 0) await this.#swap(disk, staged);
         // Also for a file that a person has put in place already.
@@ -125,6 +129,19 @@ export class Installer {
   async #withDisk<Result>(work: (disk: Replacement) => Promise<Result>): Promise<Result> {
     const disk = new Replacement((path) => isAnyWithin([path], [this.#deps.stateDirectory]));
     return await work(disk).finally(() => disk.close());
+  }
+
+  /** Puts back what was there before a version that was taken back, unless a person has changed that version. */
+  async #withdraw(disk: Replacement, { resource, files, withdrawn = [] }: Order): Promise<void> {
+    const isDue = ({ path, value }: WrittenFile) =>
+      withdrawn.some((mark) => value.includes(` ${mark}`)) && !files.some((file) => file.path === path);
+    const due = withdrawn.length === 0 ? [] : this.#ledger.firstVersions(baseId(resource)).filter(isDue);
+    if (due.length === 0) return;
+
+    for (const { path, fingerprint, first } of due)
+      if ((await disk.inspect(path)) === fingerprint) await disk.restore(path, first?.keptAs);
+    if (due.some(({ path }) => isUnitFile(path))) await reloadSystemd();
+    await this.#ledger.forget(due.map(({ path }) => path));
   }
 
   async #inspect(disk: Replacement, files: readonly OwnedFile[]): Promise<Inspected[]> {
@@ -192,6 +209,14 @@ export class Installer {
       const text = `${file.path} was not written by the cluster, so it is kept as ${await disk.keep(file, suffix)}.`;
       this.#deps.onEvent({ kind: "plugin", code: "plugin-file-kept", severity: "info", text, resource });
     }
-    await this.#ledger.end(staged, written);
+
+    // Nothing has to be put back for a file whose bytes were there already.
+    const noted = written.map((file): WrittenFile => {
+      const isKept = foreign.some(({ path }) => path === file.path);
+      const isAdded = staged.some(({ path, existed }) => path === file.path && !existed);
+      const isFirst = this.#ledger.written(file.path) === undefined && (isKept || isAdded);
+      return isFirst ? { ...file, first: { resource: baseId(resource), ...(isKept && { keptAs: suffix }) } } : file;
+    });
+    await this.#ledger.end(staged, noted);
   }
 }

@@ -18,6 +18,8 @@ const writtenSchema = Type.Object({
   /** The file's parameter. */
   value: Type.String(),
   fingerprint: Type.String(),
+  /** Only for the first version at this path. `keptAs` is the suffix of what was there, if anything was. */
+  first: Type.Optional(Type.Object({ resource: Type.String(), keptAs: Type.Optional(Type.String()) })),
 });
 export type WrittenFile = Type.Static<typeof writtenSchema>;
 
@@ -51,6 +53,16 @@ export class Ledger {
     return this.#written.get(path);
   }
 
+  /** The files of which the node has written only one version, for this resource. */
+  firstVersions(resource: string): WrittenFile[] {
+    return [...this.#written.values()].filter(({ first }) => first?.resource === resource);
+  }
+
+  /** From here on, the files at these paths count as a person's. */
+  forget(paths: readonly string[]): Promise<void> {
+    return this.#update([], (pending) => [...pending], paths);
+  }
+
   /** The files whose replacement is neither final nor undone. */
   get pending(): readonly StagedFile[] {
     return this.#pending;
@@ -68,9 +80,14 @@ export class Ledger {
   }
 
   /** The memory changes only after the disk, so both agree when a write fails. */
-  #update(added: readonly WrittenFile[], change: (pending: readonly StagedFile[]) => StagedFile[]): Promise<void> {
+  #update(
+    added: readonly WrittenFile[],
+    change: (pending: readonly StagedFile[]) => StagedFile[],
+    forgotten: readonly string[] = [],
+  ): Promise<void> {
     return this.#inTurn(async () => {
       const written = new Map([...this.#written, ...added.map((file) => [file.path, file] as const)]);
+      for (const path of forgotten) written.delete(path);
       const pending = change(this.#pending);
       await mkdir(dirname(this.#file), { recursive: true, mode: 0o700 });
       await writeFileDurably(this.#file, JSON.stringify({ ...FORMAT, written: [...written.values()], pending }));

@@ -87,6 +87,13 @@ export class Replacement {
     return `${dirname(file.path)}/${hiddenName(file.path, suffix)}`;
   }
 
+  /** Puts back the file that `keep` has named with `suffix`. Without one, it removes the file. */
+  restore(path: string, suffix: string | undefined): Promise<void> {
+    return this.#change([{ path, existed: true }], ({ file, hidden }) =>
+      suffix === undefined ? fileCall("removeFile", file) : fileCall("rename", hidden(suffix), file).catch(ifMissing),
+    );
+  }
+
   /** Removes the former files. */
   async finish(files: readonly StagedFile[]): Promise<void> {
     for (const { path } of files) await this.#at(path, false, ({ former }) => fileCall("removeFile", former));

@@ -8,6 +8,7 @@ import {
   filesIn,
   isCredentialParameter,
   isFileParameter,
+  withdrawnIn,
 } from "../../model/files/parameters.ts";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import type { PreflightFinding } from "../../model/records/preflight/suppliers.ts";
@@ -57,6 +58,13 @@ async function withRestartFiles(attempt: Attempt, call: AgentCall, signal: Abort
   return { ...attempt, outcome: { ...outcome, notes: { restart: [...outcome.notes.restart, ...names] } } };
 }
 
+function orderOf(
+  { resource, parameters, meta }: Pick<AgentCall, "resource" | "parameters" | "meta">,
+  signal: AbortSignal,
+) {
+  return { resource: resource.id, files: filesIn(parameters), withdrawn: withdrawnIn(meta), signal };
+}
+
 function notWritten(error: unknown): PreflightFinding {
   return { result: { notReady: errorText(error), cause: "local" }, paths: [] };
 }
@@ -103,11 +111,10 @@ export class ResourceFiles {
   /** Runs a check of the node's own rounds. A standby gets its files first. */
   async checkInRound(call: PreflightCall, closing: AbortSignal, check: Check): Promise<PreflightFinding> {
     const { id } = call.resource;
-    const files = filesIn(call.parameters);
     const update = async (signal: AbortSignal): Promise<string[]> => {
       const isStandby = !this.#records.resources().some((started) => baseId(started.id) === id);
-      if (isStandby) await this.#installer.install({ resource: id, files, sparesEdits: true, signal }, nothing, always);
-      return await this.#installer.edited(files);
+      if (isStandby) await this.#installer.install({ ...orderOf(call, signal), sparesEdits: true }, nothing, always);
+      return await this.#installer.edited(filesIn(call.parameters));
     };
 
     const edited = await this.#inTurn(id, closing, update).catch(notWritten);
@@ -159,9 +166,8 @@ export class ResourceFiles {
   }
 
   #start(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
-    const { resource, parameters } = invocation.call;
-    return this.#exclusively(resource.id, signal, async () => {
-      await this.#installer.install({ resource: resource.id, files: filesIn(parameters), signal }, nothing, always);
+    return this.#exclusively(invocation.call.resource.id, signal, async () => {
+      await this.#installer.install(orderOf(invocation.call, signal), nothing, always);
       const unit = unitWithCredentials(invocation.call);
       if (unit !== undefined) await writeCredentials(unit, resolved);
 
@@ -175,10 +181,12 @@ export class ResourceFiles {
     const { call } = invocation;
     const { id } = call.resource;
     const changed = changedNodeParameters(this.#records.of(id)?.parameters ?? {}, call.parameters);
-    if (!changed.some((name) => isFileParameter(name) && name in call.parameters)) return await run(invocation);
+    const order = orderOf(call, signal);
+    const altersDisk = (name: string) =>
+      isFileParameter(name) && (name in call.parameters || order.withdrawn.length > 0);
+    if (!changed.some(altersDisk)) return await run(invocation);
 
     const reread = { ...invocation, call: { ...call, meta: { ...call.meta, [REQUESTED_RELOAD]: "true" } } };
-    const order = { resource: id, files: filesIn(call.parameters), signal };
     return await this.#exclusively(id, signal, () => this.#installer.install(order, () => run(reread), hasSucceeded));
   }
 }

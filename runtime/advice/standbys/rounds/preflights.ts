@@ -21,7 +21,7 @@ import { isManaged } from "../../../model/cib/resource-settings.ts";
 import { agentOf, baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../../model/dependencies.ts";
-import { isFileParameter } from "../../../model/files/parameters.ts";
+import { isFileParameter, WITHDRAWN } from "../../../model/files/parameters.ts";
 import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import type { StrayScope } from "../../../model/records/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../../../model/records/preflight/suppliers.ts";
@@ -142,7 +142,8 @@ function needsSurvey({ plan, isSurveyed }: Entry): boolean {
 
 /** The check of an unmanaged resource writes nothing, because a person may be running it. */
 function hasFiles({ target }: Entry): boolean {
-  return isManaged(target.resource.meta) && [...target.parameters.keys()].some(isFileParameter);
+  const { meta } = target.resource;
+  return isManaged(meta) && (meta.has(WITHDRAWN) || [...target.parameters.keys()].some(isFileParameter));
 }
 
 /** A running resource is checked only for its survey, a problem or its files. Any other is, unless unsettled. */

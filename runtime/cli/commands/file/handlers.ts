@@ -1,8 +1,8 @@
 // Input and output of `systole file`.
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { type FileInput, tooLarge } from "../../../client/files/contents.ts";
+import { type FileInput, isHidden, type SourcedFile, tooLarge } from "../../../client/files/contents.ts";
 import { deleteFiles, getFile, listFiles, setFiles } from "../../../client/files/operations.ts";
 import { given } from "../../../kernel/objects.ts";
 import { MAX_FILE_BYTES } from "../../../model/files/parameters.ts";
@@ -18,7 +18,7 @@ export interface SetFlags extends ChangeOptions, Pick<FileInput, "owner" | "mode
   readonly force?: true;
 }
 
-const OTHERS_MAY_READ = 0o004;
+const octal = (mode: number) => (mode & 0o777).toString(8).padStart(4, "0");
 
 function readSource(source: string): Buffer {
   try {
@@ -36,22 +36,35 @@ function readSource(source: string): Buffer {
 /** A file that is taken where it lies keeps its owner and mode. It is private unless everybody may read it. */
 async function inPlace(path: string, names: Map<string, Promise<string>>): Promise<FileInput> {
   const content = readSource(path);
-  const { uid, gid, mode } = statSync(path);
+  const facts = lstatSync(path);
+  if (facts.isSymbolicLink()) {
+    const text = `${path} is a link, which a file would replace. Name ${realpathSync(path)}, or write PATH=SOURCE with another PATH.`;
+    throw invalidData("bad-value", `${text} Nothing was changed.`);
+  }
+
+  const { uid, gid } = facts;
   const lookUp = async () =>
     `${(await requireNameOf("passwd", uid)) ?? uid}:${(await requireNameOf("group", gid)) ?? gid}`;
   const owner = names.get(`${uid}:${gid}`) ?? lookUp();
   names.set(`${uid}:${gid}`, owner);
 
-  const access = { owner: await owner, mode: (mode & 0o777).toString(8).padStart(4, "0") };
-  return { path, content, ...access, ...((mode & OTHERS_MAY_READ) === 0 && { private: true }) };
+  const mode = octal(facts.mode);
+  return { path, content, owner: await owner, mode, ...(isHidden(mode) && { private: true }) };
+}
+
+/** The mode of a pipe says nothing about its content. */
+function fromSource(path: string, source: string): SourcedFile {
+  const content = readSource(source);
+  const facts = statSync(source);
+  return { path, content, ...(facts.isFile() && { sourceMode: octal(facts.mode) }) };
 }
 
 export async function runSet(io: CliIo, flags: SetFlags, id: string, words: readonly string[]): Promise<void> {
   const names = new Map<string, Promise<string>>();
-  const inputs: FileInput[] = [];
+  const inputs: SourcedFile[] = [];
   for (const word of words) {
     const [, path, source] = (!existsSync(word) && /^([^=]+)=(.+)$/s.exec(word)) || [];
-    const input = path && source ? { path, content: readSource(source) } : await inPlace(resolve(word), names);
+    const input = path && source ? fromSource(path, source) : await inPlace(resolve(word), names);
     inputs.push({ ...input, ...given({ owner: flags.owner, mode: flags.mode, private: flags.private }) });
   }
   await runChange(io, { ...flags, wait: true }, (session) => setFiles(session, id, inputs, flags), {

@@ -70,8 +70,8 @@ test("a modified or foreign file is refused with a message", async () => {
     writeFileSync(file, good.subarray(0, length));
     await assert.rejects(readBackup(file), failsWith("backup-invalid", /not a backup|damaged/), `cut at ${length}`);
   }
-  writeFileSync(file, String(good).replace('"version":2', '"version":3'));
-  await assert.rejects(readBackup(file), failsWith("backup-version", /version 3/));
+  writeFileSync(file, String(good).replace('"version":2', '"version":4'));
+  await assert.rejects(readBackup(file), failsWith("backup-version", /version 4/));
   await assert.rejects(readBackup(fresh()), failsWith("backup-unreadable", /ENOENT/));
 });
 
