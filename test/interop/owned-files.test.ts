@@ -88,6 +88,19 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     assert.deepEqual([await fetched(), await master()], ["one n1", pid]);
   });
 
+  await t.test("a file that not everybody may read stays so, and no message quotes it", async () => {
+    const auth = "/etc/nginx/conf.d/auth.conf";
+    await sh(`echo '# none' >p; chmod 600 p; systole file set web ${auth}=p`);
+    assert.equal(await sh(`stat -c %a ${auth}`), "600");
+    await fails(`echo 'hunter2hunter2 on;' >p; systole file set web ${auth}=p --force`);
+    assert.doesNotMatch(await sh("systole events; systole status; cat /etc/systole/node.log"), /hunter2/);
+    await sh(`systole file delete web ${auth} --wait`);
+
+    await sh("mkdir -m 700 /etc/closed; touch /etc/closed/file; ln -s hosts /etc/link");
+    for (const path of ["/etc/closed/file", "/etc/link"])
+      assert.equal(JSON.parse(await fails(`systole file set web ${path} --json`)).error.code, "bad-value");
+  });
+
   await t.test("an exported configuration has the files, and a preview shows their difference", async () => {
     await sh("systole config export >cluster.ts");
     assert.deepEqual(JSON.parse(await sh("systole config plan cluster.ts --json")).changes, []);

@@ -306,10 +306,14 @@ test("a unit that fails with its first file gets back the one that was there", {
   const { sh, show } = await startSite(t, () => ({ "app.service": unit }));
   await sh(`echo good >/run/conf; systole resource create app ${AGENTS.agent("app.service")} --wait`);
 
-  await assert.rejects(sh("echo typo >/run/s; systole file set app /run/conf=/run/s"));
-  assert.deepEqual([await sh("cat /run/conf"), show("ActiveState", "app")], ["good", "active"]);
+  const output = await sh("echo typo >/run/s; ! systole file set app /run/conf=/run/s");
+  assert.deepEqual([await sh("cat /run/conf"), show("ActiveState", "app")], ["good", "active"], output);
   assert.deepEqual(JSON.parse(await sh("systole file list --json")).files, []);
   assert.doesNotMatch(await sh("systole config export"), /withdrawn/);
+
+  // An edit in place is the only copy.
+  await sh("systole file set app /run/conf; echo mine >/run/conf; ! systole file set app /run/conf");
+  assert.deepEqual([await sh("cat /run/conf"), await sh("cat /run/.conf.systole-2*")], ["good", "mine"]);
 });
 
 test("a unit that the cluster owns gets a secret as a credential, which systemd does not show", { skip }, async (t) => {

@@ -29,10 +29,8 @@ export interface FileInput {
   readonly private?: boolean;
 }
 
-export interface SourcedFile extends FileInput {
-  /** The mode of the file from which the content was read. */
-  readonly sourceMode?: string;
-}
+/** The defaults for a file that no resource owns yet, by its path. */
+export type NewFileDefaults = ReadonlyMap<string, Pick<FileInput, "owner" | "mode">>;
 
 export interface DescribedFiles {
   readonly files: readonly OwnedFile[];
@@ -77,25 +75,36 @@ async function salted(session: ContentSession, bytes: Buffer, present: OwnedFile
 /** `present`: the files of the configuration. @throws SystoleError `bad-value`, `too-large` */
 export async function describeFiles(
   session: ContentSession,
-  inputs: readonly SourcedFile[],
+  inputs: readonly FileInput[],
   present: readonly OwnedFile[],
+  defaults: NewFileDefaults = new Map(),
 ): Promise<DescribedFiles> {
   const known = new Map(present.map((file) => [file.path, file]));
   const files: OwnedFile[] = [];
   const contents = new Map<string, Uint8Array>();
-  for (const input of inputs) {
-    const { path } = input;
+  for (const given of inputs) {
+    const { path } = given;
+    const former = known.get(path);
+    const input = former === undefined ? { ...defaults.get(path), ...given } : given;
     const bytes = Buffer.from(input.content);
     const problem = files.some((file) => file.path === path) ? "it is given twice" : pathProblem(path);
     if (problem !== undefined) throw invalidData("bad-value", `${JSON.stringify(path)} cannot be set: ${problem}.`);
     if (bytes.length > MAX_FILE_BYTES) throw tooLarge(path);
 
-    const former = known.get(path);
-    const wasPrivate = former?.isPrivate ?? isHidden(input.mode ?? input.sourceMode ?? "0644");
+    const wasPrivate = former?.isPrivate ?? isHidden(input.mode ?? "0644");
     const isPrivate = input.private ?? (wasPrivate || PRIVATE_KEY.test(bytes.toString("latin1")));
     const content = isPrivate ? await salted(session, bytes, former) : bytes;
     const digest = digestOf(content);
-    files.push({ path, ...accessOf(input, isPrivate, former), size: bytes.length, digest, isPrivate });
+    // A default does not let everybody read a private file.
+    const { mode, ...others } = input;
+    const keepsMode = given.mode !== undefined || !isPrivate || isHidden(mode ?? "");
+    files.push({
+      path,
+      ...accessOf(keepsMode ? input : others, isPrivate, former),
+      size: bytes.length,
+      digest,
+      isPrivate,
+    });
     contents.set(digest, content);
   }
   return { files, contents };

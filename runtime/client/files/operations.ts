@@ -16,7 +16,7 @@ import { Change } from "../change/change.ts";
 import type { Check, CibPair, WaitOptions } from "../change/types.ts";
 import { isActive } from "../resources/state.ts";
 import { queryCib, type Session } from "../session.ts";
-import { describeFiles, readContent, type SourcedFile } from "./contents.ts";
+import { describeFiles, type FileInput, type NewFileDefaults, readContent } from "./contents.ts";
 
 const NOT_TAKEN_BACK = "The resource keeps its new files.";
 
@@ -31,15 +31,24 @@ const checkRules: Check = async (_, after) => {
  * Sets files of a resource in one change. Its agent checks them first, unless `force` is set. If a running service
  * fails with them nevertheless, `settled` takes the change back, and throws the service's message.
  */
-export async function setFiles(
+export function setFiles(
   session: Session,
   id: string,
-  inputs: readonly SourcedFile[],
+  inputs: readonly FileInput[],
   { force = false }: { readonly force?: boolean } = {},
+): Promise<Change> {
+  return setFilesWithDefaults(session, id, inputs, { force, defaults: new Map() });
+}
+
+export async function setFilesWithDefaults(
+  session: Session,
+  id: string,
+  inputs: readonly FileInput[],
+  { force, defaults }: { readonly force: boolean; readonly defaults: NewFileDefaults },
 ): Promise<Change> {
   const { cib } = await queryCib(session);
   const primitive = idOf(orThrow(primitiveOf(cib, id)).element);
-  const { files, contents } = await describeFiles(session, inputs, ownedFiles(cib));
+  const { files, contents } = await describeFiles(session, inputs, ownedFiles(cib), defaults);
   return new Change(session, {
     edit: (now) => fileEdits(now, id, files, []),
     check: checkRules,

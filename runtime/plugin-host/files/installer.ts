@@ -4,6 +4,7 @@
 import { baseId } from "../../model/cib/resources.ts";
 import { bytesOf, isUnitFile, type OwnedFile, parameterOf } from "../../model/files/parameters.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
+import { BLOT } from "../../model/secrets.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { unlessAborted } from "../../os/deadline.ts";
@@ -12,6 +13,9 @@ import type { NodeAccess } from "../types.ts";
 import { Ledger, type WrittenFile } from "./ledger.ts";
 import { fingerprintOf, Replacement, type StagedFile } from "./replacement.ts";
 import { reloadSystemd } from "./systemd.ts";
+
+/** Shorter ones would occur in any message. */
+const WORD = /[^\s"'`=:;,()<>[\]{}]{6,}/g;
 
 export interface InstallerDeps extends Pick<NodeAccess, "onEvent" | "readContents"> {
   readonly stateDirectory: string;
@@ -95,6 +99,18 @@ export class Installer {
     return known.filter(({ isUntouched }) => !isUntouched).map(({ file }) => file.path);
   }
 
+  /** Removes the words of the private files from a message of their service. */
+  async redact(text: string, { resource, files }: Pick<Order, "resource" | "files">): Promise<string> {
+    const hidden = files.filter(({ isPrivate }) => isPrivate);
+    const contents = (await this.#deps.readContents?.(hidden, resource).catch(() => [])) ?? [];
+    const wordsOf = (file: OwnedFile, content: Uint8Array | undefined) =>
+      Buffer.from(bytesOf(file, content ?? new Uint8Array()))
+        .toString()
+        .match(WORD) ?? [];
+    const words = new Set(hidden.flatMap((file, at) => wordsOf(file, contents[at])));
+    return text.replace(WORD, (word) => (words.has(word) ? BLOT : word));
+  }
+
   /**
    * Replaces the files, and calls `use`. They stay if `keeps` accepts its result. Otherwise, and after any error, the
    * disk is as it was. The caller runs one such call for a resource at a time.
@@ -174,7 +190,10 @@ export class Installer {
       owners.set(owner, ids);
       const next = { path, bytes: bytesOf(file, content), mode: Number.parseInt(file.mode, 8), ...ids };
       const fingerprint = fingerprintOf(next);
-      into.written.push({ path, value: parameterOf(file)[1], fingerprint });
+      const isForeign = !isUntouched || this.#ledger.written(path)?.isAdopted === true;
+      const hasSameBytes = found?.split(" ")[0] === fingerprint.split(" ")[0];
+      const isAdopted = isForeign && hasSameBytes;
+      into.written.push({ path, value: parameterOf(file)[1], fingerprint, ...(isAdopted && { isAdopted }) });
       if (fingerprint === found) continue;
 
       this.#active.add(path);
@@ -183,8 +202,7 @@ export class Installer {
         throw error;
       });
       into.staged.push(staged);
-      const hasSameBytes = found?.split(" ")[0] === fingerprint.split(" ")[0];
-      if (staged.existed && !isUntouched && !hasSameBytes) into.foreign.push(staged);
+      if (staged.existed && isForeign && !hasSameBytes) into.foreign.push(staged);
     }
   }
 

@@ -18,6 +18,8 @@ const writtenSchema = Type.Object({
   /** The file's parameter. */
   value: Type.String(),
   fingerprint: Type.String(),
+  /** A person has put these bytes there. */
+  isAdopted: Type.Optional(Type.Literal(true)),
   /** Only for the first version at this path. `keptAs` is the suffix of what was there, if anything was. */
   first: Type.Optional(Type.Object({ resource: Type.String(), keptAs: Type.Optional(Type.String()) })),
 });

@@ -87,7 +87,12 @@ export class ResourceFiles {
 
   /** Runs an invocation with what it needs on the disk. `resolved`: its node parameters, with their secrets. */
   async invoke(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
-    return await withRestartFiles(await this.#invoke(invocation, resolved, signal, run), invocation.call, signal);
+    const { call } = invocation;
+    const attempt = await withRestartFiles(await this.#invoke(invocation, resolved, signal, run), call, signal);
+    const { outcome } = attempt;
+    if (!outcome.reason) return attempt;
+    const reason = await this.#installer.redact(outcome.reason, orderOf(call, signal));
+    return { ...attempt, outcome: { ...outcome, reason } };
   }
 
   async #invoke(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
@@ -119,7 +124,10 @@ export class ResourceFiles {
 
     const edited = await this.#inTurn(id, closing, update).catch(notWritten);
     if (!Array.isArray(edited)) return edited;
-    const finding = await check(call, closing);
+    const { result, ...found } = await check(call, closing);
+    const redacted = (text: string) => this.#installer.redact(text, orderOf(call, closing));
+    const isRefused = result !== "ready" && "notReady" in result;
+    const finding = { ...found, result: isRefused ? { ...result, notReady: await redacted(result.notReady) } : result };
     return edited.length === 0 ? finding : { ...finding, editedFiles: edited.slice(0, MAX_EDITED) };
   }
 

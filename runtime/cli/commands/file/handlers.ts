@@ -1,9 +1,9 @@
 // Input and output of `systole file`.
 
-import { existsSync, lstatSync, realpathSync, statSync } from "node:fs";
-import { resolve } from "node:path";
-import { type FileInput, isHidden, type SourcedFile, tooLarge } from "../../../client/files/contents.ts";
-import { deleteFiles, getFile, listFiles, setFiles } from "../../../client/files/operations.ts";
+import { existsSync, lstatSync, realpathSync, type Stats, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { type FileInput, isHidden, tooLarge } from "../../../client/files/contents.ts";
+import { deleteFiles, getFile, listFiles, setFilesWithDefaults } from "../../../client/files/operations.ts";
 import { given } from "../../../kernel/objects.ts";
 import { MAX_FILE_BYTES } from "../../../model/files/parameters.ts";
 import { readFileBounded, TooLargeError } from "../../../os/bounded-read.ts";
@@ -17,6 +17,8 @@ import { formatTable } from "../../table.ts";
 export interface SetFlags extends ChangeOptions, Pick<FileInput, "owner" | "mode" | "private"> {
   readonly force?: true;
 }
+
+const OTHERS_MAY_ENTER = 0o001;
 
 const octal = (mode: number) => (mode & 0o777).toString(8).padStart(4, "0");
 
@@ -33,41 +35,60 @@ function readSource(source: string): Buffer {
   }
 }
 
-/** A file that is taken where it lies keeps its owner and mode. It is private unless everybody may read it. */
-async function inPlace(path: string, names: Map<string, Promise<string>>): Promise<FileInput> {
-  const content = readSource(path);
-  const facts = lstatSync(path);
-  if (facts.isSymbolicLink()) {
-    const text = `${path} is a link, which a file would replace. Name ${realpathSync(path)}, or write PATH=SOURCE with another PATH.`;
-    throw invalidData("bad-value", `${text} Nothing was changed.`);
-  }
+type Names = Map<string, Promise<string>>;
 
-  const { uid, gid } = facts;
+async function accessOf({ uid, gid, mode }: Stats, names: Names) {
   const lookUp = async () =>
     `${(await requireNameOf("passwd", uid)) ?? uid}:${(await requireNameOf("group", gid)) ?? gid}`;
   const owner = names.get(`${uid}:${gid}`) ?? lookUp();
   names.set(`${uid}:${gid}`, owner);
-
-  const mode = octal(facts.mode);
-  return { path, content, owner: await owner, mode, ...(isHidden(mode) && { private: true }) };
+  return { owner: await owner, mode: octal(mode) };
 }
 
-/** The mode of a pipe says nothing about its content. */
-function fromSource(path: string, source: string): SourcedFile {
-  const content = readSource(source);
-  const facts = statSync(source);
-  return { path, content, ...(facts.isFile() && { sourceMode: octal(facts.mode) }) };
+/** The first directory on the way to a file that other users cannot enter. */
+function closedDirectory(path: string): string | undefined {
+  const parent = dirname(path);
+  if (parent === path) return undefined;
+  return closedDirectory(parent) ?? ((statSync(parent).mode & OTHERS_MAY_ENTER) === 0 ? parent : undefined);
+}
+
+/** A file that is taken where it lies keeps its owner and mode. It is private unless everybody may read it. */
+async function inPlace(path: string, flags: SetFlags, names: Names): Promise<FileInput> {
+  const content = readSource(path);
+  const facts = lstatSync(path);
+  const refusal = (text: string) => invalidData("bad-value", `${path} ${text} Nothing was changed.`);
+  if (facts.isSymbolicLink())
+    throw refusal(`is a link, which a file would replace. Name ${realpathSync(path)}, or use another PATH=SOURCE.`);
+
+  const access = await accessOf(facts, names);
+  const directory = isHidden(access.mode) || flags.mode !== undefined ? undefined : closedDirectory(path);
+  if (directory !== undefined)
+    throw refusal(`is protected only by ${directory}, which another node may lack. Give its mode there with --mode.`);
+  return { path, content, ...access, ...(isHidden(access.mode) && { private: true }) };
+}
+
+/** The owner and mode of the file that is there already. A source that not everybody may read restricts the mode. */
+async function defaultsOf(path: string, source: string, flags: SetFlags, names: Names) {
+  const [present, origin] = [flags.host === undefined && existsSync(path) && statSync(path), statSync(source)];
+  const access = present ? await accessOf(present, names) : undefined;
+  // The mode of a pipe says nothing about its content.
+  const isRestricted = origin.isFile() && isHidden(octal(origin.mode)) && !isHidden(access?.mode ?? "");
+  return { ...access, ...(isRestricted && { mode: "0600" }) };
 }
 
 export async function runSet(io: CliIo, flags: SetFlags, id: string, words: readonly string[]): Promise<void> {
-  const names = new Map<string, Promise<string>>();
-  const inputs: SourcedFile[] = [];
+  const names: Names = new Map();
+  const inputs: FileInput[] = [];
+  const defaults = new Map<string, Pick<FileInput, "owner" | "mode">>();
   for (const word of words) {
     const [, path, source] = (!existsSync(word) && /^([^=]+)=(.+)$/s.exec(word)) || [];
-    const input = path && source ? fromSource(path, source) : await inPlace(resolve(word), names);
+    const input = path && source ? { path, content: readSource(source) } : await inPlace(resolve(word), flags, names);
+    if (path && source) defaults.set(path, await defaultsOf(path, source, flags, names));
     inputs.push({ ...input, ...given({ owner: flags.owner, mode: flags.mode, private: flags.private }) });
   }
-  await runChange(io, { ...flags, wait: true }, (session) => setFiles(session, id, inputs, flags), {
+
+  const options = { force: flags.force === true, defaults };
+  await runChange(io, { ...flags, wait: true }, (session) => setFilesWithDefaults(session, id, inputs, options), {
     lines: ({ warnings, summary, notes, deferred }) => [...warnings, summary, ...notes, ...deferred],
     data: ({ changed, summary, notes, version, warnings, deferred }) => {
       return { changed, summary, notes, version, warnings, deferred };
