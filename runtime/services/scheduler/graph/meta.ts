@@ -1,6 +1,7 @@
 // The meta attributes that an agent receives about its instance and about the task.
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
+import { WITHDRAWN } from "../../../model/files/parameters.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { InstanceTask } from "./names.ts";
@@ -18,6 +19,7 @@ export function addInstanceMeta(attributes: Attributes, { primitive, service, ro
 
   addGiven(attributes, "CRM_meta_container_attribute_target", meta.get("container-attribute-target"));
   addGiven(attributes, "CRM_meta_remote_node", meta.get("remote-node"));
+  addGiven(attributes, "CRM_meta_systole_withdrawn_files", meta.get(WITHDRAWN));
   if (pool === undefined) return;
 
   attributes["CRM_meta_clone"] = `${row.index}`;
