@@ -119,6 +119,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     await sh("systole resource move site n3 --yes --wait");
     assert.equal(await fetched(), "three n3");
     await sh("grep -q mine /etc/nginx/conf.d/.site.conf.*", "n3");
+    assert.doesNotMatch((await lab.attempt("n1", "systole compare")).out, /\.systole-/);
   });
 
   await t.test("an edit by hand is a problem, whose command adopts it", async () => {

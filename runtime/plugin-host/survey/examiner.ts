@@ -68,6 +68,8 @@ const KERNEL_DIRECTORIES = ["/proc", "/sys"];
  */
 const LEFTOVER =
   /(~|\.(sw[a-p]|bak|old|orig|tmp|log|pid|lock|(dpkg|ucf)-\w+|rpm(new|save|orig)))$|^(\.git|__pycache__|acme-challenge|lost\+found)$/;
+/** What the node keeps beside a file that it replaces (files/replacement.ts). */
+const OWN_COPY = /^\..+\.systole-(new|old|\d[\dTZ.]+)$/;
 /** Stands for the bytes of a link's target that are no UTF-8. */
 const REPLACEMENT_CHARACTER = "\ufffd";
 const UNREAD = { isUnread: true } as const;
@@ -226,7 +228,7 @@ export class Examiner {
       const files = new Set(entries.flatMap(({ name, type }) => (type === "file" ? name : [])));
       for (const { name: base, type } of entries) {
         const name = join(directory, base);
-        if (skipped.has(join(root, name)) || skipped.has(join(wanted.path, name))) continue;
+        if (OWN_COPY.test(base) || skipped.has(join(root, name)) || skipped.has(join(wanted.path, name))) continue;
 
         const isOrdinary = ["file", "symlink", "directory"].includes(type) && !LEFTOVER.test(base);
         const isApart = !isOrdinary || mounted.has(join(root, name));
