@@ -7,7 +7,7 @@ import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { unlessAborted } from "../../os/deadline.ts";
+import { resultWithin, unlessAborted } from "../../os/deadline.ts";
 import { findGroups, findUser } from "../../os/system-names.ts";
 import type { NodeAccess } from "../types.ts";
 import { Ledger, type WrittenFile } from "./ledger.ts";
@@ -16,6 +16,9 @@ import { reloadSystemd } from "./systemd.ts";
 
 /** Shorter ones would occur in any message. */
 const WORD = /[^\s"'`=:;,()<>[\]{}]{6,}/g;
+
+/** The result of an operation, even of a stop, waits for this. A remote node has to ask its owner. */
+const REDACTION_TIMEOUT_MS = 1_000;
 
 export interface InstallerDeps extends Pick<NodeAccess, "onEvent" | "readContents"> {
   readonly stateDirectory: string;
@@ -102,7 +105,10 @@ export class Installer {
   /** Removes the words of the private files from a message of their service. */
   async redact(text: string, { resource, files }: Pick<Order, "resource" | "files">): Promise<string> {
     const hidden = files.filter(({ isPrivate }) => isPrivate);
-    const contents = (await this.#deps.readContents?.(hidden, resource).catch(() => [])) ?? [];
+    const reading = hidden.length === 0 ? undefined : this.#deps.readContents?.(hidden, resource).catch(() => []);
+    const contents = reading === undefined ? [] : await resultWithin(REDACTION_TIMEOUT_MS, reading);
+    if (contents === undefined) return `Its message may quote a private file. See "systole resource logs".`;
+
     const wordsOf = (file: OwnedFile, content: Uint8Array | undefined) =>
       Buffer.from(bytesOf(file, content ?? new Uint8Array()))
         .toString()

@@ -7,6 +7,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { SALT_BYTES } from "../../../../runtime/model/files/parameters.ts";
 import { digestOf } from "../../../../runtime/node/files/store.ts";
 import { Installer } from "../../../../runtime/plugin-host/files/installer.ts";
 
@@ -145,4 +146,28 @@ test("after a crash at any step, the node has all old files or all new ones, and
       outcomes.add(isNew);
     }
   assert.equal(outcomes.size, 2);
+});
+
+test("a withdrawn first version gives way to what was there, unless a person has changed it", async (t) => {
+  const { etc, disk, install, filesOf } = makeNode(t);
+  fs.writeFileSync(join(etc, "replaced"), "mine");
+  const bad = { replaced: "typo", added: "typo", edited: "typo" };
+  await install({ ...bad, deleted: "good" });
+  fs.writeFileSync(join(etc, "edited"), "corrected");
+
+  await install({}, { withdrawn: filesOf(bad).map(({ digest }) => digest.slice(0, 12)) });
+  assert.deepEqual(disk(), { deleted: "good", edited: "corrected", replaced: "mine" });
+});
+
+test("a message loses the words of private files, and does not wait for a content that hangs", async (t) => {
+  const { open, filesOf } = makeNode(t);
+  const [key, conf] = filesOf({ key: `${"s".repeat(SALT_BYTES)}password=hunter22;`, conf: "listen" });
+  const order = { resource: "web", files: [{ ...key, isPrivate: true }, conf] };
+  assert.match(await open().redact('bad "hunter22" after listen', order), /^bad "\W+" after listen$/);
+
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const hanging = new Installer({ ledgerFile: "", readContents: () => new Promise(() => undefined) });
+  const message = hanging.redact("bad hunter22", order);
+  t.mock.timers.tick(1_000);
+  assert.doesNotMatch(await message, /hunter22/);
 });
