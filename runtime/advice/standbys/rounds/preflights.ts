@@ -13,7 +13,6 @@
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
-import { given } from "../../../kernel/objects.ts";
 import { runsServices } from "../../../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { implyingBundle } from "../../../model/cib/implicit-resources.ts";
@@ -461,11 +460,10 @@ export class Preflights {
     const pending = this.#pending();
     const keepsRunning = isRunning(before.get(id)) && isRunning(entry.presence);
     if (pending.has(id) && !keepsRunning) this.#due.add(id);
-    else if (keepsRunning || this.#presences.get(id) === before.get(id))
-      this.#record(entry, {
-        ...this.#resultOf(entry, finding, before),
-        ...given({ editedFiles: finding.editedFiles }),
-      });
+    else if (keepsRunning || this.#presences.get(id) === before.get(id)) {
+      const [result, { editedFiles }] = [this.#resultOf(entry, finding, before), finding];
+      this.#record(entry, editedFiles === undefined ? result : { ...result, editedFiles });
+    }
 
     this.#proceed(pending.size > 0 || host.cib !== cib);
   }
