@@ -1,4 +1,4 @@
-// Tests how a tree that was parsed anew takes over the subtrees of an earlier one.
+// Tests how a tree that was parsed again takes over the subtrees of an earlier one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
