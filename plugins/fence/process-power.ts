@@ -5,7 +5,16 @@
 // have overwritten their environment or left their session, and the node is dead. "off" means that none of these
 // processes is alive; a zombie is not. A node on another machine would also look "off", hence the parameter bootId.
 
-import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
+import {
+  AgentError,
+  backoff,
+  defineFenceDevice,
+  type Processes,
+  type ProcessIdentity,
+  pollUntil,
+  Type,
+  Words,
+} from "systole/sdk";
 
 /** "off" needs this many empty scans. */
 const EMPTY_SCANS = 2;
@@ -43,17 +52,31 @@ async function machineMismatch(processes: Processes, wanted: string | undefined)
 }
 
 /** A single scan can miss the child of a process that forked and exited meanwhile. */
-async function anyLeft(mark: string, processes: Processes): Promise<boolean> {
-  for (let scan = 0; scan < EMPTY_SCANS; scan += 1) {
-    if ((await processes.find({ marker: mark })).length > 0) return true;
+async function scan(mark: string, processes: Processes): Promise<readonly ProcessIdentity[]> {
+  for (let count = 0; count < EMPTY_SCANS; count += 1) {
+    const found = await processes.find({ marker: mark });
+    if (found.length > 0) return found;
   }
-  return false;
+  return [];
+}
+
+/** A process that the last reading of each target has found. While it lives, no scan is needed. */
+const witnesses = new Map<string, ProcessIdentity>();
+
+async function isOn(mark: string, processes: Processes): Promise<boolean> {
+  const known = witnesses.get(mark);
+  if (known !== undefined && (await processes.find({ identities: [known] })).length > 0) return true;
+
+  const [found] = await scan(mark, processes);
+  if (found === undefined) witnesses.delete(mark);
+  else witnesses.set(mark, found);
+  return found !== undefined;
 }
 
 async function killAll(mark: string, processes: Processes, sleep: (ms: number) => Promise<void>): Promise<void> {
   for (let round = 0; round < MAXIMUM_ROUNDS; round += 1) {
     const victims = await processes.find({ marker: mark });
-    if (victims.length === 0 && !(await anyLeft(mark, processes))) return;
+    if (victims.length === 0 && (await scan(mark, processes)).length === 0) return;
     await processes.kill(victims);
     const areGone = async () => (await processes.find({ identities: victims })).length === 0;
     await pollUntil({ sleep }, { interval: backoff(1, 16) }, areGone);
@@ -99,13 +122,14 @@ export default defineFenceDevice({
     }
     const mark = markOf(params, target);
     if (wasJustSeenOff(mark)) return "off";
-    return (await anyLeft(mark, processes)) ? "on" : "off";
+    return (await isOn(mark, processes)) ? "on" : "off";
   },
   async setPower(target, want, { params, processes, run, sleep }) {
     const problem = await machineMismatch(processes, params.bootId);
     if (problem !== undefined) throw new AgentError("arguments", `${target} cannot be switched ${want}: ${problem}.`);
     const mark = markOf(params, target);
     seenOffMs.delete(mark);
+    witnesses.delete(mark);
     if (want === "off") {
       await killAll(mark, processes, sleep);
       seenOffMs.set(mark, performance.now());
