@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { sameText } from "../values/text.ts";
 import { incrementalFilter } from "./incremental-filter.ts";
 
@@ -35,6 +36,17 @@ export function findNodeState(cib: Element, name: string): Element | undefined {
 /** The sets of transient attributes in a <node_state>. */
 export function transientSets(state: Element | undefined): readonly Element[] {
   return childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
+}
+
+const pairsByName = memoize((attributes: Element): ReadonlyMap<string | undefined, Element> => {
+  const pairs = childrenNamed(attributes, "instance_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
+  return new Map(pairs.reverse().map((pair) => [pair.attributes["name"], pair]));
+});
+
+/** The first pair of that name among the transient attributes of a node. */
+export function transientPair(state: Element | undefined, name: string): Element | undefined {
+  const attributes = childNamed(state, "transient_attributes");
+  return attributes && pairsByName(attributes).get(name);
 }
 
 /** The resource histories of all nodes, each with the path at which it can be edited. */

@@ -8,7 +8,7 @@
 // The attribute causes no transition or attribute alert. After a change of a secret alone, the old result stands until
 // the next check ends.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
@@ -23,7 +23,7 @@ import {
   readParameters,
   readResources,
 } from "../cib/resources.ts";
-import { findNodeState } from "../cib/status-section.ts";
+import { findNodeState, transientPair } from "../cib/status-section.ts";
 import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
@@ -270,9 +270,7 @@ function resultsOf(cib: Element, node: string): NodeResults | undefined {
 }
 
 function resultsIn(nodeState: Element | undefined): NodeResults | undefined {
-  const pair = childNamed(nodeState, "transient_attributes")
-    ?.children.flatMap((set) => set.children)
-    .find(({ attributes }) => attributes["name"] === PREFLIGHT_ATTRIBUTE);
+  const pair = transientPair(nodeState, PREFLIGHT_ATTRIBUTE);
   if (pair === undefined) return undefined;
 
   if (!resultsOfPair.has(pair)) resultsOfPair.set(pair, parseResults(pair.attributes["value"]));

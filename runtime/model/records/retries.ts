@@ -77,8 +77,12 @@ function retryOn(cib: Element, node: string, resource: string): RetryRecord | un
   return retriesIn(findNodeState(cib, node)).get(resource);
 }
 
+export function retryDelayMs(attempts: number): number {
+  return backoff(SKIPPED_STEPS + attempts, BACKOFF_FIRST_MS, MAX_RETRY_DELAY_MS);
+}
+
 export function retryEpochMs({ sinceEpochMs, attempts }: RetryRecord): number {
-  return sinceEpochMs + backoff(SKIPPED_STEPS + attempts, BACKOFF_FIRST_MS, MAX_RETRY_DELAY_MS);
+  return sinceEpochMs + retryDelayMs(attempts);
 }
 
 /** Whether the longest delay has passed. The ban of a standby is then lifted, if that moves nothing. */

@@ -3,7 +3,7 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { flatMap, memoize, NONE } from "../../kernel/objects.ts";
-import { nodeState, nodeStatePath, transientSets } from "../../model/cib/status-section.ts";
+import { nodeState, nodeStatePath, transientPair, transientSets } from "../../model/cib/status-section.ts";
 import { clampScore, parseScore } from "../../model/values/score.ts";
 
 const pairsIn = memoize((state: Element) => flatMap(transientSets(state), (set) => childrenNamed(set, "nvpair")));
@@ -14,7 +14,7 @@ export function transientPairs(cib: Element, nodeId: string): readonly Element[]
 }
 
 export function transientAttribute(cib: Element, nodeId: string, name: string): string | undefined {
-  return transientPairs(cib, nodeId).find((pair) => pair.attributes["name"] === name)?.attributes["value"];
+  return transientPair(nodeState(cib, nodeId), name)?.attributes["value"];
 }
 
 /** A current value that is no score counts as 0. */

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { configurationAt } from "../../../runtime/model/cib/configuration.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
 import { OCF } from "../../../runtime/model/cib/ocf-codes.ts";
@@ -405,4 +406,20 @@ test("a later move does not bring back the warning for a past failure", () => {
   site.input(1, { type: "attribute", name: "standby", value: "true" });
   site.run(5_000);
   assert.deepEqual([site.where("app"), site.status.failures.length, site.problems], [["n2"], 1, []]);
+});
+
+test("many retries come together, and none waits longer for that", () => {
+  const ids = Array.from({ length: 20 }, (_, at) => `app${at}`);
+  const site = new Site({ count: 1, resources: "" });
+  // Each fails at a time of its own.
+  for (const id of ids) {
+    const parent = [{ name: "configuration" }, { name: "resources" }];
+    const edits = [{ edit: "put", parent, element: parseXml(primitive(id)) }] as const;
+    site.input(1, { type: "change", request: { id, who: "test", why: "test", edits } });
+    site.run(3_700);
+  }
+  site.run(30 * MINUTE_MS);
+  const late = site.failedCalls.filter(({ atMs }) => atMs > site.nowMs - 10 * MINUTE_MS);
+  const rounds = new Set(late.map(({ atMs }) => Math.floor(atMs / 2_000)));
+  assert.ok(late.length >= 2 * ids.length && rounds.size <= 8, `${late.length} attempts in ${rounds.size} rounds`);
 });

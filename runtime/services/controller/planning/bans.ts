@@ -34,11 +34,16 @@ import { type ControllerContext, configurationOf, type ExecutorNode } from "../e
 import { historyOf, isActive } from "../status/history.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 
-/** A resource that is stopped on a node, and that a failure keeps away from it. */
-export interface Ban {
+interface Suspect {
   readonly node: ExecutorNode;
   /** The id of the history. */
   readonly resource: string;
+  /** The node is in maintenance. */
+  readonly isPaused: boolean;
+}
+
+/** A resource that is stopped on a node, and that a failure keeps away from it. */
+export interface Ban extends Omit<Suspect, "isPaused"> {
   /** A probe has found something missing, so the retry begins with another probe. */
   readonly isOfProbe: boolean;
   /** It is part of a clone or bundle, and so may lack an instance although it runs elsewhere. */
@@ -66,14 +71,17 @@ const uninstalledIn = memoize((lrm: Element) => {
  * The resources that may have a ban or a record of retries on the node. A failed probe leaves no fail count, and finding
  * it means reading every history, which waits until the cluster `isIdle`.
  */
-export function suspectsOn(cib: Element, node: ExecutorNode, isIdle: boolean): ReadonlySet<string> {
-  const state = nodeState(cib, `${node.id}`);
+export function suspectsOn(node: ExecutorNode, isIdle: boolean, context: ControllerContext): Suspect[] {
+  const state = nodeState(context.writer.working, `${node.id}`);
   const [attributes, lrm] = [childNamed(state, "transient_attributes"), childNamed(state, "lrm")];
-  return new Set([...(attributes ? namedIn(attributes) : []), ...(lrm && isIdle ? uninstalledIn(lrm) : [])]);
+  const ids = new Set([...(attributes ? namedIn(attributes) : []), ...(lrm && isIdle ? uninstalledIn(lrm) : [])]);
+  const isPaused =
+    ids.size > 0 && hasMode(nodeAttributes(configurationOf(context), `${node.id}`, state), "maintenance");
+  return [...ids].map((resource) => ({ node, resource, isPaused }));
 }
 
 /** Undefined if there is no ban, or if the resource may be active on the node, as before the stop after its failure. */
-export function banOf(node: ExecutorNode, resource: string, context: ControllerContext): Ban | undefined {
+export function banOf({ node, resource, isPaused }: Suspect, context: ControllerContext): Ban | undefined {
   const [cib, nodeId] = [context.writer.working, `${node.id}`];
   const history = historyOf(cib, nodeId, resource);
   if (history !== undefined && isActive(history)) return undefined;
@@ -101,7 +109,6 @@ export function banOf(node: ExecutorNode, resource: string, context: ControllerC
   const isUnsafe = countOf("stop") > 0 || hasCausedFence;
   // An agent is often missing on purpose, so only a preflight that passes is a reason to probe again.
   const isPointless = scope === "cluster" || (isOfProbe && preflight !== "ready");
-  const isInMaintenance = hasMode(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)), "maintenance");
   return {
     node,
     resource,
@@ -109,7 +116,7 @@ export function banOf(node: ExecutorNode, resource: string, context: ControllerC
     isCloned: poolOf(topOf(primitive)) !== undefined,
     isMount: traitsOf(agentOf(primitive), cib).supplies === "mount",
     preflight,
-    mayRetry: !isUnsafe && !isPointless && !isInMaintenance && !isLeftToOperator(primitive, failure, configuration),
+    mayRetry: !isUnsafe && !isPointless && !isPaused && !isLeftToOperator(primitive, failure, configuration),
   };
 }
 

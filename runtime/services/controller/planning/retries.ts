@@ -17,12 +17,13 @@ import {
   parseRetry,
   type RetryRecord,
   retryAttribute,
+  retryDelayMs,
   retryEpochMs,
 } from "../../../model/records/retries.ts";
 import { attributeEdit, transientAttribute } from "../../attributes/edits.ts";
 import type { ClusterEvent } from "../../messages.ts";
 import type { TransitionGraph } from "../../transition.ts";
-import { type ControllerContext, type ExecutorNode, executorNodes } from "../effects.ts";
+import { type ControllerContext, executorNodes } from "../effects.ts";
 import { withKeptServicesProbed } from "../maintenance/kept-services.ts";
 import { isHealthyOn } from "../status/history.ts";
 import { type Ban, banOf, liftingEdits, suspectsOn } from "./bans.ts";
@@ -34,6 +35,12 @@ import { type DueBan, RetryTrials } from "./retry-trials.ts";
  * it.
  */
 const LATE_DISK_MS = 15 * 60_000;
+
+/**
+ * An attempt needs several plans. With more bans than this, a delay begins at a multiple of half its length, so that
+ * many attempts share them.
+ */
+const MAX_SINGLE_RETRIES = 16;
 
 /** The events of an attempt that fails. */
 const FAILED_ATTEMPT: ReadonlySet<string> = new Set([
@@ -54,10 +61,7 @@ interface Progress {
   readonly isIdle: boolean;
 }
 
-interface Place {
-  readonly node: ExecutorNode;
-  readonly resource: string;
-}
+type Place = Pick<Ban, "node" | "resource">;
 
 export class Retries {
   deadlineMs: number | undefined;
@@ -82,10 +86,12 @@ export class Retries {
 
     this.deadlineMs = undefined;
     const due: DueBan[] = [];
-    for (const place of context.runsServices ? placesOf(context, isIdle) : []) {
-      const ban = banOf(place.node, place.resource, context);
+    const places = context.runsServices ? placesOf(context, isIdle) : [];
+    const isBatched = places.length > MAX_SINGLE_RETRIES;
+    for (const place of places) {
+      const ban = banOf(place, context);
       const before = recordOf(place, context);
-      const record = ban ? whileBanned(ban, before, context) : afterBan(place, before, isIdle, context);
+      const record = ban ? whileBanned(ban, before, isBatched, context) : afterBan(place, before, isIdle, context);
       writeRecord(place, record, context);
       if (record === undefined) continue;
 
@@ -142,10 +148,10 @@ export function isOfFailedRetry(
   return isStep && isRetryingPromotion(cib, node, resource, epochMs, code === "promote-failed");
 }
 
-function placesOf(context: ControllerContext, isIdle: boolean): Place[] {
+function placesOf(context: ControllerContext, isIdle: boolean) {
   return executorNodes(context)
     .filter(({ id }) => context.incarnationOf(id) !== undefined)
-    .flatMap((node) => [...suspectsOn(context.writer.working, node, isIdle)].map((resource) => ({ node, resource })));
+    .flatMap((node) => suspectsOn(node, isIdle, context));
 }
 
 function recordOf({ node, resource }: Place, { writer }: ControllerContext): RetryRecord | undefined {
@@ -161,15 +167,22 @@ function writeRecord({ node, resource }: Place, record: RetryRecord | undefined,
 }
 
 /** The record of a ban. A ban that has never been eligible for a retry has none. */
-function whileBanned(ban: Ban, before: RetryRecord | undefined, context: ControllerContext): RetryRecord | undefined {
+function whileBanned(
+  ban: Ban,
+  before: RetryRecord | undefined,
+  isBatched: boolean,
+  context: ControllerContext,
+): RetryRecord | undefined {
   if (before === undefined && !ban.mayRetry) return undefined;
 
   const nowEpochMs = Math.floor(context.epochMs);
   const isNew = before === undefined || before.state === "running" || before.state === "recovered";
+  const attempts = before?.attempts ?? 0;
+  const stepMs = isBatched ? retryDelayMs(attempts) / 2 : 1;
   // The minimum keeps a clock that was set back from lengthening the delay.
-  const sinceEpochMs = isNew ? nowEpochMs : Math.min(before.sinceEpochMs, nowEpochMs);
+  const sinceEpochMs = isNew ? nowEpochMs - (nowEpochMs % stepMs) : Math.min(before.sinceEpochMs, nowEpochMs);
   const unreadyEpochMs = before?.unreadyEpochMs || (ban.preflight === "not-ready" ? nowEpochMs : 0);
-  const record = { attempts: before?.attempts ?? 0, sinceEpochMs, unreadyEpochMs };
+  const record = { attempts, sinceEpochMs, unreadyEpochMs };
 
   const isDiskOverdue = ban.isMount && unreadyEpochMs > 0 && nowEpochMs - unreadyEpochMs >= LATE_DISK_MS;
   if (!ban.mayRetry || isDiskOverdue) return { ...record, state: "off" };
