@@ -410,9 +410,9 @@ async function assemble(
     performLinkEffect: (effect) => remotes.perform(effect),
     preflightAgeMs: () => reporting.preflightAgeMs(),
     findEvents: (query) => reporting.findEvents(query),
-    checkHealth: async (cib, asksScripts) => {
+    checkHealth: async (cib, { asksScripts = false, renewsOnly }) => {
       const [findings] = await Promise.all([
-        checkMachine(config, cib),
+        renewsOnly ? [] : checkMachine(config, cib),
         reporting.refreshPreflights(asksScripts),
         host.checkArbiter(),
       ]);

@@ -289,8 +289,7 @@ function readHandlers(deps: NodeApiDeps) {
       const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
       return await redacted({ observations: members.map(({ observation }) => observation) }, caller);
     },
-    checkup: async ({ asksScripts = false }, caller) =>
-      await redacted({ nodes: await healthChecks(deps, asksScripts) }, caller),
+    checkup: async (options, caller) => await redacted({ nodes: await healthChecks(deps, options) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
 
@@ -358,10 +357,13 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
 }
 
 /**
- * Collects each member's health check. `asksScripts`: also runs the monitors of script agents, to find stray copies. An
- * option is sent only to a member whose feature level has it. The problems of the quorum rules count as this node's.
+ * Collects each member's health check. An option is sent only to a member whose feature level has it. The problems of
+ * the quorum rules count as this node's.
  */
-async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<ApiResult<"checkup">["nodes"]> {
+async function healthChecks(
+  deps: NodeApiDeps,
+  { asksScripts, renewsOnly }: ApiParams<"checkup">,
+): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
   const ofQuorum = quorumProblems(deps).map(
     ({ text, command }): MachineResult => ({
@@ -375,6 +377,7 @@ async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<Ap
   const levelOf = (node: NodeId) => host.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 0;
   const all = await collectHealthChecks(host.rpc, epochMs, (node) => ({
     ...(asksScripts && { asksScripts }),
+    ...(renewsOnly && levelOf(node) >= FEATURES.bareRenewals && { renewsOnly }),
     ...(levelOf(node) < FEATURES.unaskedCodes && { wantsCodes: true }),
   }));
   return all.map(({ from, answer: response }) => ({

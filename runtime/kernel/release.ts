@@ -62,6 +62,8 @@ export const FEATURES = {
   journals: 9,
   /** A node has `ctx.network`, and its ip-address saves routes as objects. */
   networkCapability: 9,
+  /** `renewsOnly` in the request for a health check. */
+  bareRenewals: 9,
   /** A node writes the files and credentials of a resource, and keeps them from its agent. */
   ownedFiles: 9,
 } as const;

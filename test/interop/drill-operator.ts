@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { allProofs, failedDrills } from "../../runtime/advice/standbys/evidence.ts";
 import { listIncidents } from "../../runtime/client/diagnostics/incidents.ts";
-import { renewChecks } from "../../runtime/client/diagnostics/what-if.ts";
+import { renewChecks } from "../../runtime/client/diagnostics/renewal.ts";
 import type { DrillPlan, DrillResult } from "../../runtime/client/drill/types.ts";
 import { createSession, queryCib } from "../../runtime/client/session.ts";
 import { idOf } from "../../runtime/model/cib/elements.ts";

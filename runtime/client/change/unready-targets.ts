@@ -18,6 +18,7 @@ import { runToCompletion } from "../../model/steps.ts";
 import { listed } from "../../model/values/wording.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { renewChecks } from "../diagnostics/renewal.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
@@ -108,7 +109,7 @@ export async function recheckTargets(session: Session): Promise<void> {
   const { cib } = await queryCib(session);
   if (!allNodes(cib).some(({ name }) => hasSurveys(cib, name))) return;
 
-  await session.call("checkup", {}, { timeoutMs: RECHECK_MS }).catch((error: unknown) => {
+  await renewChecks(session, RECHECK_MS).catch((error: unknown) => {
     if (!(error instanceof SystoleError)) throw error;
   });
 }

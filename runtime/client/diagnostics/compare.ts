@@ -21,7 +21,8 @@ import { Change } from "../change/change.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import type { Session } from "../session.ts";
-import { joinedReport, renewChecks } from "./what-if.ts";
+import { renewChecks } from "./renewal.ts";
+import { joinedReport } from "./what-if.ts";
 
 export interface ComparisonReport {
   /** One for each primitive and online standby. */

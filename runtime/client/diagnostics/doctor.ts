@@ -43,15 +43,10 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 /** Runs all checks. `readsDevices` includes the fence devices, which takes up to a minute if a device hangs. */
 export async function checkup(connection: Connection, { readsDevices = true } = {}): Promise<Checkup> {
   // The nodes' checks come first, because they renew the preflight results that the assessment reads.
-  const { nodes: machines } = await connection.call(
-    "checkup",
-    { asksScripts: true },
-    { timeoutMs: CHECKUP_TIMEOUT_MS },
-  );
-
-  const { fencing } = await readStatus(connection, CHECKUP_TIMEOUT_MS);
-  const hasDevices = fencing.enabled && fencing.devices > 0;
-  const board = readsDevices && hasDevices ? await readFencingBoard(connection) : undefined;
+  const [{ nodes: machines }, board] = await Promise.all([
+    connection.call("checkup", { asksScripts: true }, { timeoutMs: CHECKUP_TIMEOUT_MS }),
+    readsDevices ? boardOf(connection) : undefined,
+  ]);
 
   // Wait for the assessment only after the fence devices are read, because a changed reading outdates it.
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
@@ -59,6 +54,11 @@ export async function checkup(connection: Connection, { readsDevices = true } = 
   const diagnostics = await diagnosticsOf(connection, report.cib);
   const devices = board && readinessOf(board, report);
   return checkupOf({ report, status: statusOfReport(report), machines, devices, diagnostics });
+}
+
+async function boardOf(connection: Connection) {
+  const { fencing } = await readStatus(connection, CHECKUP_TIMEOUT_MS);
+  return fencing.enabled && fencing.devices > 0 ? await readFencingBoard(connection) : undefined;
 }
 
 /** The problems of the configuration. If the check of agents fails, that is one more warning and hides no others. */

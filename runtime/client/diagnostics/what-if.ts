@@ -9,9 +9,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
-import { REFRESH_TIMEOUT_MS } from "../../model/records/preflight/survey.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
-import { nowMs } from "../../os/clock.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -20,8 +18,8 @@ import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { readFencingBoard } from "../fencing.ts";
 import { queryReport } from "../session.ts";
-import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { observationsOf } from "./observations.ts";
+import { renewChecks } from "./renewal.ts";
 
 const HISTORY_MS = 365 * 86_400_000;
 /** The node waits at most half of this for its peers. */
@@ -50,23 +48,23 @@ export function whatIf(connection: Connection, options: WhatIfOptions = {}): Pro
 /** Like `whatIf`, for a CIB that the cluster does not have yet. `assume` derives it from the present CIB. */
 export async function whatIfAssuming(
   connection: Connection,
-  assume: (cib: Element) => Element,
+  assume: Assume,
   options: WhatIfOptions = {},
 ): Promise<WhatIfReport> {
-  const isRenewalLate = options.readDevices !== false && (await renewChecks(connection)).isLate;
-
-  const present = await joinedReport(connection);
-  requireWholeCib(present.cib);
-  const report = { ...present, cib: assume(present.cib) };
-  const only = options.node === undefined ? undefined : onlineNode(report, options.node);
-  const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
-  const [{ predict }, { faultsOf }, events, observations, board] = await Promise.all([
+  const renews = options.readDevices !== false;
+  // Each reading of a device and each check waits for another machine, so all run at once.
+  const [{ isLate: isRenewalLate }, board, { predict }, { faultsOf }] = await Promise.all([
+    renews ? renewChecks(connection) : { isLate: false },
+    renews ? boardFor(connection, assume, options.node) : undefined,
     // Imported on demand, because the scheduler is large.
     import("../../advice/forecast/predict.ts"),
     import("../../advice/forecast/assess.ts"),
+  ]);
+
+  const { report, only } = await assumedReport(connection, assume, options.node);
+  const [events, observations] = await Promise.all([
     timedEvents(connection, report.epochMs),
     observationsOf(connection),
-    readsDevices ? readFencingBoard(connection) : undefined,
   ]);
 
   const snapshot = { report, events, observations, board, isRenewalLate };
@@ -75,14 +73,18 @@ export async function whatIfAssuming(
   return { ...predicted, problems: faults.map(faultProblem) };
 }
 
-/**
- * Makes every member repeat its preflight checks and ask the arbiter. `isLate`: that took so long that a member may
- * have given up waiting for its checks.
- */
-export async function renewChecks(connection: Connection): Promise<{ readonly isLate: boolean }> {
-  const beganMs = nowMs();
-  await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
-  return { isLate: nowMs() - beganMs >= REFRESH_TIMEOUT_MS };
+type Assume = (cib: Element) => Element;
+
+async function assumedReport(connection: Connection, assume: Assume, node: string | undefined) {
+  const present = await joinedReport(connection);
+  requireWholeCib(present.cib);
+  const report = { ...present, cib: assume(present.cib) };
+  return { report, only: node === undefined ? undefined : onlineNode(report, node) };
+}
+
+async function boardFor(connection: Connection, assume: Assume, node: string | undefined) {
+  const { report } = await assumedReport(connection, assume, node);
+  return propertiesOf(report.cib, momentNow()).fencingEnabled ? await readFencingBoard(connection) : undefined;
 }
 
 export async function joinedReport(connection: Connection): Promise<JoinedReport> {

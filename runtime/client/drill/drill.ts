@@ -6,7 +6,7 @@ import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
 import { asPlannedWork } from "../change/planned-work.ts";
 import { requireWholeCib } from "../cib/whole.ts";
-import { renewChecks } from "../diagnostics/what-if.ts";
+import { renewChecks } from "../diagnostics/renewal.ts";
 import { usage } from "../errors.ts";
 import { queryCib, type Session } from "../session.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";

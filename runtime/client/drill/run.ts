@@ -17,7 +17,7 @@ import { listed } from "../../model/values/wording.ts";
 import { hasCode, refused, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
 import type { Applied, Progress } from "../change/types.ts";
-import { renewChecks } from "../diagnostics/what-if.ts";
+import { renewChecks } from "../diagnostics/renewal.ts";
 import { queryReport, type Session } from "../session.ts";
 import { Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { watch } from "../watch.ts";

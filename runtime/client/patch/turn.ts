@@ -18,11 +18,11 @@ import { errorText, hasCode, orThrow, refused, SystoleError } from "../../os/err
 import { Change } from "../change/change.ts";
 import type { Applied } from "../change/types.ts";
 import { isVeto } from "../change/veto.ts";
+import { renewChecks } from "../diagnostics/renewal.ts";
 import { drainNode } from "../nodes/nodes.ts";
 import { cleanupResources } from "../resources/control.ts";
 import { temporary } from "../resources/rolling-steps.ts";
 import { queryCib, type Session } from "../session.ts";
-import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { failureText } from "../wait/failures.ts";
 import { snapshotOf } from "../wait/snapshot.ts";
 import type { Attempt, Link } from "./link.ts";
@@ -102,7 +102,7 @@ export class Turn {
 
     // Renew the nodes' checks, because a file may have been broken or repaired since the last ones.
     await this.#link.until({ timeoutMs, signal: this.#link.options.signal }, (_, session) =>
-      session.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).then(() => undefined),
+      renewChecks(session).then(() => undefined),
     );
 
     await this.#link.until({ timeoutMs, signal: this.#link.options.signal }, async (state, session) => {
@@ -221,7 +221,7 @@ export class Turn {
 
       const obstacle = renewedMs === undefined ? RETRY : preflightObstacle(state);
       if (obstacle !== undefined && performance.now() >= (renewedMs ?? -Infinity) + RECHECK_MS) {
-        await session.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
+        await renewChecks(session);
         renewedMs = performance.now();
       }
       return obstacle;

@@ -10,6 +10,7 @@ import { refused, SystoleError } from "../../os/errors.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import type { Check } from "../change/types.ts";
+import { renewChecks } from "../diagnostics/renewal.ts";
 import { queryCib, type Session } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
@@ -97,7 +98,6 @@ async function refuseFailedCheck(
   if (restartFaults(after.cib, after.moment, nodes, [id]).length === 0) return;
 
   // Check again before refusing, because the service's files may have just been repaired.
-  const { renewChecks } = await import("../diagnostics/what-if.ts");
   await renewChecks(session);
 
   const [fault] = restartFaults((await queryCib(session)).cib, after.moment, nodes, [id]);

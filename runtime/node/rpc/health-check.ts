@@ -9,12 +9,12 @@ import type { PeerRpc } from "./peer-rpc.ts";
 export function serveHealthCheck(
   rpc: PeerRpc,
   version: string,
-  check: (asksScripts: boolean) => Promise<readonly MachineResult[]>,
+  check: (options: RpcParams<"checkup">) => Promise<readonly MachineResult[]>,
   clock = epochMs,
 ): void {
-  rpc.serve("checkup", async ({ asksScripts = false }) => {
+  rpc.serve("checkup", async (options) => {
     const heardEpochMs = clock();
-    const findings = await check(asksScripts);
+    const findings = await check(options);
     return { version, findings, heardEpochMs, saidEpochMs: clock() };
   });
 }

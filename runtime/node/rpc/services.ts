@@ -10,6 +10,7 @@ import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import type { RpcParams } from "../../protocol/peer/rpc.ts";
 import { REQUESTED_RELOAD, UNRECORDED_MONITOR } from "../../services/calls.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { NodeSettings } from "../config/node-settings.ts";
@@ -35,7 +36,7 @@ export interface RpcServiceDeps {
   readonly cib: () => Element;
   /** Whether this node has the same CIB as the other members. */
   readonly isEstablished: () => boolean;
-  readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly MachineResult[]>;
+  readonly checkHealth: (cib: Element, options: RpcParams<"checkup">) => Promise<readonly MachineResult[]>;
   readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
   readonly prepareMove: () => Promise<void>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
@@ -60,7 +61,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   const runTrial = trialRunner(async (trial) => plugins.trust.prove(trial));
   rpc.serve("proof", runTrial);
   serveEvents(rpc, deps.findEvents);
-  serveHealthCheck(rpc, deps.version, (asksScripts) => deps.checkHealth(cib(), asksScripts));
+  serveHealthCheck(rpc, deps.version, (options) => deps.checkHealth(cib(), options));
   rpc.serve("unit", async (query) => (await import("../diagnostics/unit-inspection.ts")).inspectUnitHere(query));
   serveLinks(rpc, () => deps.network.report());
   rpc.serve("output", async ({ query }) => (await import("./output.ts")).awaitOutput(query, deps));

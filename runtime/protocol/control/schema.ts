@@ -384,6 +384,9 @@ export const API = {
       asksScripts: Type.Optional(
         Type.Boolean({ description: "Also runs the monitors of scripts, to find stray copies." }),
       ),
+      renewsOnly: Type.Optional(
+        Type.Boolean({ description: "Renews the preflight checks, and does not check the machines." }),
+      ),
     }),
     result: closed({ nodes: Type.Array(healthCheckSchema) }),
     access: { role: "readOnly", acl: "reads-all" },

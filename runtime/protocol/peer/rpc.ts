@@ -127,6 +127,7 @@ const METHODS = {
   checkup: {
     params: {
       asksScripts: Type.Optional(Type.Boolean()),
+      renewsOnly: Type.Optional(Type.Boolean()),
       /** Only nodes below `FEATURES.unaskedCodes` heed it. */
       wantsCodes: Type.Optional(Type.Boolean()),
     },
