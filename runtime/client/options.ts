@@ -17,6 +17,7 @@ import {
   CLUSTER_SECRET,
   CREATION,
   FORMER_CONTAINERS,
+  FORMER_FILES,
   NEVER_RUN,
   PROOFS,
   RECORD_PREFIX,
@@ -49,6 +50,7 @@ export async function getProperties(
     name.startsWith(RULES_PROPERTY) ||
     name.startsWith(REMOTE_STOP.name) ||
     name.startsWith(FORMER_CONTAINERS.name) ||
+    name.startsWith(FORMER_FILES.name) ||
     name.startsWith(CREATION.name) ||
     name.startsWith(BINDING_PREFIX) ||
     name === PATCH_PROPERTY ||

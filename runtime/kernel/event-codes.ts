@@ -116,6 +116,7 @@ export const EVENT_CODES = [
   "restless",
   "retrying",
   "ban-lifted",
+  "files-taken-back",
   "rollout-halted",
   "rollout-running",
   "transition-loop",

@@ -22,6 +22,7 @@ import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secre
 import { holdOf } from "../model/records/cluster-stop.ts";
 import { withCreations } from "../model/records/creations.ts";
 import { withBindingsFollowing } from "../model/records/data-bindings.ts";
+import { withFormerFiles } from "../model/records/former-files.ts";
 import { withoutEndedLifetimes } from "../model/records/lifetimes.ts";
 import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
@@ -36,6 +37,7 @@ import {
 } from "../model/records/safety-state.ts";
 import { LEFT_RUNNING, OPEN_INCARNATION } from "../model/status/nodes.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
+import { standingOf } from "./controller/status/file-standing.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
@@ -95,7 +97,8 @@ function guardConfiguration(
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record);
   const kept = withoutEndedLifetimes(keepSafetyState(wanted, previous, mayChange).cib);
   const completed = withNewResources(previous, withActivations(previous, withBindingsFollowing(previous, kept)));
-  return withoutOutdatedResults(previous, withCreations(previous, completed, epochMs));
+  const recorded = withFormerFiles(previous, completed, (id) => standingOf(previous, id));
+  return withoutOutdatedResults(previous, withCreations(previous, recorded, epochMs));
 }
 
 /**

@@ -193,9 +193,9 @@ export const RESOURCES = {
   },
   "rollout-running": {
     severity: "expected",
-    meaning: "The replicas of a bundle are being replaced.",
+    meaning: "The replicas of a bundle, or the instances of a clone with files, get a change one at a time.",
     describe: (resource: string, message: string) => ({
-      title: `The replicas of ${resource} are being replaced`,
+      title: `${resource} is being updated`,
       resource,
       message,
     }),

@@ -42,7 +42,6 @@ import type {
   Preview,
   PreviewOptions,
   ReviewedPreview,
-  WaitOptions,
 } from "./types.ts";
 import { recheckTargets, unreadyTargets } from "./unready-targets.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
@@ -80,8 +79,6 @@ export interface ChangeSpec {
   readonly secrets?: readonly string[];
   /** The contents of the files that the change sets, by digest. */
   readonly contents?: ReadonlyMap<string, Uint8Array>;
-  /** Called if the cluster fails to carry the change out. `settled` throws the error that it returns. */
-  readonly onFailure?: (error: SystoleError, change: CibPair, options: WaitOptions) => Promise<SystoleError>;
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
   /** Overrides `checkRemovals`. */
@@ -376,15 +373,18 @@ export class Change {
       before,
       after,
       deferred: deferredRestarts(before, after).map(({ text }) => text),
-      settled: async (options) => {
-        const { awaitGoal } = await import("../wait/await-goal.ts");
-        const goal = this.#spec.goal?.(before) ?? { kind: "settled" };
-        const wanted = { ...goal, ...given({ doneText: options?.doneText }) };
-        return await awaitGoal(this.#session, { before, after }, wanted, options).catch(async (error: unknown) => {
-          const isFailure = error instanceof SystoleError && error.category === "failed";
-          throw (isFailure && (await this.#spec.onFailure?.(error, { before, after }, options ?? {}))) || error;
-        });
-      },
+      settled: (options) => this.#settled({ before, after }, options),
     };
+  }
+
+  async #settled(change: CibPair, options: Parameters<Applied["settled"]>[0]): Promise<string> {
+    const { awaitGoal } = await import("../wait/await-goal.ts");
+    const goal = this.#spec.goal?.(change.before) ?? { kind: "settled" };
+    const wanted = { ...goal, ...given({ doneText: options?.doneText }) };
+    const wait = () => awaitGoal(this.#session, change, wanted, options);
+    if (changedFiles(change.before, change.after).length === 0) return await wait();
+
+    const { awaitKept } = await import("../files/taken-back.ts");
+    return await awaitKept(this.#session, change, wait);
   }
 }

@@ -13,6 +13,7 @@ import { idOf } from "../../model/cib/elements.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { hasNodeParameters } from "../../model/files/configured.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
@@ -141,20 +142,20 @@ export function parameterNotes(before: Element, after: Element, actions: readonl
   );
 
   const bundles = new Set(actions.flatMap(({ subject }) => implicitResource(after, subject)?.bundle ?? []));
-  const rollouts = bundles.size === 0 ? [] : (scheduleNow(after).rollouts ?? []);
-  const rolling = rollouts.flatMap(({ bundle, state }) => (state === "running" && bundles.has(bundle) ? bundle : []));
+  const rollouts = bundles.size === 0 && !hasNodeParameters(after) ? [] : (scheduleNow(after).rollouts ?? []);
+  const running = rollouts.flatMap(({ bundle, state }) => (state === "running" ? bundle : []));
+  const rolling = running.filter((id) => bundles.has(id));
   const isRolling = (id: string) =>
     resourcePlaces(after)
       .get(id)
-      ?.parents.some((parent) => rolling.includes(idOf(parent)));
+      ?.parents.some((parent) => running.includes(idOf(parent)));
 
   const notes = changed.flatMap((id) => {
     const kinds = actions.filter(({ subject }) => baseId(subject) === id).map(({ kind }) => kind);
     if (kinds.every((kind) => kind === "reload")) return `${id} applies the change without a restart.`;
     const restarts = kinds.filter((kind) => kind === "restart").length;
-    return restarts > 1 && !isRolling(id)
-      ? `The ${restarts} instances of ${id} restart together, not one at a time.`
-      : [];
+    if (restarts < 2 || (isRolling(id) && rolling.length > 0)) return [];
+    return `The ${restarts} instances of ${id} restart ${isRolling(id) ? "one at a time" : "together, not one at a time"}.`;
   });
   return [...notes, ...rolling.map((id) => `The replicas of ${id} are replaced one at a time. A failure halts that.`)];
 }

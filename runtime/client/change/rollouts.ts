@@ -16,7 +16,8 @@ const CONTAINER_SECTIONS: ReadonlySet<string> = new Set(["podman", "network", "s
 export function causedRollouts(before: Planned, after: Planned): Rollout[] {
   return (after.rollouts ?? []).filter(({ bundle, state }) => {
     const wasHalted = before.rollouts?.some((earlier) => earlier.bundle === bundle && earlier.state === "halted");
-    return (wasHalted && state === "running") || hasNewContainers(before.cib, after.cib, bundle);
+    const isNew = !before.rollouts?.some((earlier) => earlier.bundle === bundle);
+    return ((wasHalted || isNew) && state === "running") || hasNewContainers(before.cib, after.cib, bundle);
   });
 }
 

@@ -1,20 +1,15 @@
 // Sets, reads, lists and deletes the files that resources own.
 
-import type { Element } from "../../kernel/cib/element.ts";
-import { idOf } from "../../model/cib/elements.ts";
 import { deleteFileEdits, fileEdits } from "../../model/edits/files.ts";
-import { findStatus } from "../../model/edits/move.ts";
 import { primitiveOf } from "../../model/edits/update.ts";
-import { changedFiles, ownedFiles, type ResourceFile } from "../../model/files/configured.ts";
+import { ownedFiles, type ResourceFile } from "../../model/files/configured.ts";
 import { bytesOf } from "../../model/files/parameters.ts";
 import { refusedFiles } from "../../model/files/rules.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { clusterStatus } from "../../model/status.ts";
-import { orThrow, refused, SystoleError } from "../../os/errors.ts";
+import { orThrow, refused } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
-import type { Check, CibPair, WaitOptions } from "../change/types.ts";
-import { isActive } from "../resources/state.ts";
+import type { Check } from "../change/types.ts";
 import { queryCib, type Session } from "../session.ts";
 import { describeFiles, type FileInput, type NewFileDefaults, readContent } from "./contents.ts";
 
@@ -29,7 +24,7 @@ const checkRules: Check = async (_, after) => {
 
 /**
  * Sets files of a resource in one change. Its agent checks them first, unless `force` is set. If a running service
- * fails with them nevertheless, `settled` takes the change back, and throws the service's message.
+ * fails with them nevertheless, the cluster takes the change back, and `settled` throws the service's message.
  */
 export function setFiles(
   session: Session,
@@ -47,55 +42,15 @@ export async function setFilesWithDefaults(
   { force, defaults }: { readonly force: boolean; readonly defaults: NewFileDefaults },
 ): Promise<Change> {
   const { cib } = await queryCib(session);
-  const primitive = idOf(orThrow(primitiveOf(cib, id)).element);
+  orThrow(primitiveOf(cib, id));
   const { files, contents } = await describeFiles(session, inputs, ownedFiles(cib), defaults);
   return new Change(session, {
     edit: (now) => fileEdits(now, id, files, []),
     check: checkRules,
     contents,
     force,
-    goal: (before) => ({
-      kind: "settled",
-      mayBeDeferred: true,
-      otherwise: NOT_TAKEN_BACK,
-      ...(isRunning(before, id) && { endsAtFailureOf: primitive }),
-    }),
-    onFailure: (error, change, options) => takeBack(session, id, change, error, options),
+    goal: () => ({ kind: "settled", mayBeDeferred: true, otherwise: NOT_TAKEN_BACK }),
   });
-}
-
-function isRunning(cib: Element, id: string): boolean {
-  const status = findStatus(clusterStatus(cib).resources, id);
-  return status !== undefined && isActive(status);
-}
-
-/** A service that did not run before keeps its new files: it may only lack further ones. */
-async function takeBack(session: Session, id: string, change: CibPair, error: SystoleError, options: WaitOptions) {
-  const { before, after } = change;
-  if (!isRunning(before, id)) return error;
-
-  const former = new Map(ownedFiles(before).map((file) => [file.path, file]));
-  const edit = (now: Element) => {
-    // A file that somebody has changed again is theirs.
-    const later = new Set(changedFiles(after, now).map(({ path }) => path));
-    const paths = changedFiles(before, after).flatMap(({ path }) => (later.has(path) ? [] : path));
-    const restored = paths.flatMap((path) => former.get(path) ?? []);
-    const added = paths.filter((path) => !former.has(path));
-    return fileEdits(now, id, restored, added, true);
-  };
-
-  const outcome = await new Change(session, { edit, force: true, goal: () => ({ kind: "running", resources: [id] }) })
-    .apply({ reason: "the new files have failed" })
-    .then(({ settled }) => settled(options))
-    .then(
-      (text) => `The change is taken back. ${text}`,
-      (second: unknown) => {
-        if (!(second instanceof SystoleError)) throw second;
-        return `Taking the change back has failed too: ${second.message}`;
-      },
-    );
-  const details = [...error.details.filter((line) => line !== NOT_TAKEN_BACK), outcome];
-  return new SystoleError("file-refused", error.message, { details });
 }
 
 /** The files stay on the disks. */

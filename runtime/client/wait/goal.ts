@@ -36,8 +36,6 @@ export type Goal = (
   readonly doneText?: string;
   /** It is no shortfall that an unmanaged service gets the change later. */
   readonly mayBeDeferred?: true;
-  /** The first failure of this primitive ends the wait, although the cluster goes on to recover it. */
-  readonly endsAtFailureOf?: string;
 };
 
 /** A difference between the requested state and the real one. */

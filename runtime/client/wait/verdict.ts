@@ -9,10 +9,12 @@ import { childNamed, type Element, sameElement } from "../../kernel/cib/element.
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
+import { formerFiles } from "../../model/records/former-files.ts";
 import { retryText } from "../../model/status/format.ts";
 import { isObserved } from "../../model/status/kinds.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { takesFiles } from "../../services/controller/status/file-standing.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
 import { causedRollouts, hasNewContainers } from "../change/rollouts.ts";
@@ -127,6 +129,9 @@ export class Verdict {
     if (judged.some(isInFlight) || judged.some(isBusy)) return this.#busy(pendingText(now, judged));
     const [rollout] = this.#rollouts(now, "running");
     if (rollout !== undefined) return this.#busy(rollout.text);
+    // Until then, the cluster may take the change back.
+    const isUnconfirmed = (id: string) => formerFiles(now.cib).has(id) && takesFiles(now.cib, id, now.moment);
+    if (judged.some(isUnconfirmed)) return waiting("");
 
     // The judged resources are idle. A problem is not final while other work or an awaited attribute may solve it.
     const problems = this.#problems(now);
@@ -234,8 +239,6 @@ export class Verdict {
   /** A problem that the cluster does not recover from by itself, although it stays busy. */
   #finalProblem(now: Snapshot): Shortfall | undefined {
     const { repeated, all } = this.#failures;
-    const fatal = all.find(({ resource }) => resource === this.#goal.endsAtFailureOf);
-    if (fatal !== undefined) return { resource: fatal.resource, text: failureText(fatal), isExplained: true };
     if (repeated !== undefined) {
       const { resource, node } = repeated;
       return { resource, text: `${resource} keeps failing on ${node}.`, isExplained: true };

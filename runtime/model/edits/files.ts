@@ -1,6 +1,8 @@
 // Sets and deletes the files of a resource.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
 import { ownedFiles } from "../files/configured.ts";
 import { FILE_PREFIX, markOf, type OwnedFile, parameterOf, WITHDRAWN } from "../files/parameters.ts";
 import { didYouMean } from "../nearest.ts";
@@ -12,10 +14,10 @@ import { primitiveOf } from "./update.ts";
 
 const NAMED_PATHS = 3;
 
-function markEdits(cib: Element, meta: OptionTarget, removed: readonly string[], withdraws: boolean) {
+function markEdits(cib: Element, meta: OptionTarget, removed: readonly OwnedFile[], withdraws: boolean) {
   if (removed.length === 0) return [];
 
-  const marks = ownedFiles(cib).flatMap((file) => (removed.includes(file.path) ? markOf(file) : []));
+  const marks = removed.map(markOf);
   const others = (readOptions(meta)[WITHDRAWN]?.split(" ") ?? []).filter((mark) => !marks.includes(mark));
   const value = [...others, ...new Set(withdraws ? marks : [])].join(" ");
   return value === "" ? deleteOption(meta, WITHDRAWN) : setOption(cib, meta, WITHDRAWN, value);
@@ -38,7 +40,12 @@ export function fileEdits(
   const edits = [
     ...setOptions(cib, target, changed.map(parameterOf)),
     ...removed.flatMap((path) => deleteOption(target, `${FILE_PREFIX}${path}`)),
-    ...markEdits(cib, metaTarget(place), removed, withdraws),
+    ...markEdits(
+      cib,
+      metaTarget(place),
+      ownedFiles(cib).filter(({ path }) => removed.includes(path)),
+      withdraws,
+    ),
   ];
 
   const owner = place.element.attributes["id"];
@@ -48,6 +55,20 @@ export function fileEdits(
     ...(removed.length > 0 ? [`${owner} no longer owns ${named(removed)}.`] : []),
   ];
   return plan(edits, summary.join(" ") || `${owner} has these files already.`);
+}
+
+/** `next`, in which the nodes put back what was there before the files that `present` has and `next` lacks. */
+export function withWithdrawals(present: Element, next: Element): Element {
+  const kept = new Set(ownedFiles(next).map(({ path }) => path));
+  const removed = ownedFiles(present).filter(({ path }) => !kept.has(path));
+
+  let cib = next;
+  for (const [id, files] of groupBy(removed, ({ resource }) => resource)) {
+    const place = primitiveOf(cib, id);
+    const edited = "refused" in place ? undefined : applyEdits(cib, markEdits(cib, metaTarget(place), files, true));
+    if (edited?.ok) cib = edited.cib;
+  }
+  return cib;
 }
 
 export function deleteFileEdits(cib: Element, id: string, paths: readonly string[]): EditResult {

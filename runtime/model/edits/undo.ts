@@ -8,8 +8,10 @@ import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { withoutBindings } from "../records/data-bindings.ts";
 import { keepDrbdFences } from "../records/drbd/kept-fences.ts";
+import { withoutFormerFiles } from "../records/former-files.ts";
 import { withoutNeverRun } from "../records/never-run.ts";
 import { isOfLock, keepSafetyState, recordEdits, safetyChanges } from "../records/safety-state.ts";
+import { withWithdrawals } from "./files.ts";
 import { type EditResult, plan, resourcePlaces } from "./plan.ts";
 import { isStopped } from "./resource.ts";
 
@@ -37,8 +39,8 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const conflicts: string[] = [];
   // The base of the merge is `after`: from there, one side leads back to `before`, and the other on to `now`.
   const attributes = mergeAttributes([unstamped(after), unstamped(before), unstamped(now)], [], conflicts);
-  // The record of resources that have never run and the data bindings are no part of the change to undo.
-  const withoutRecords = (cib: Element) => withoutBindings(withoutNeverRun(cib));
+  // These records are no part of the change to undo.
+  const withoutRecords = (cib: Element) => withoutFormerFiles(withoutBindings(withoutNeverRun(cib)));
   const [was, created, runs] = [withoutRecords(before), withoutRecords(after), now].map((tree) =>
     childNamed(tree, "configuration"),
   );
@@ -59,7 +61,7 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   // An undo must not roll back safety state (records/safety-state.ts) or DRBD's fence constraints, except the plugin
   // lock.
   const safe = keepSafetyState(withChildren(now, [merged]), now, isOfLock);
-  const { cib, kept: fences } = keepDrbdFences(safe.cib, now);
+  const { cib, kept: fences } = keepDrbdFences(withWithdrawals(now, safe.cib), now);
   const kept = [...safe.kept, ...fences];
   const [wanted = runs] = cib.children;
   if (diffElements(runs, wanted).length > 0)

@@ -92,6 +92,9 @@ export const CREATION: SafetyKind = { of: "cluster", name: "systole-created-", f
 /** What the waiting replicas of a halted rollout start with (former-containers.ts). */
 export const FORMER_CONTAINERS: SafetyKind = { of: "cluster", name: "systole-former-containers-" };
 
+/** The files before a change that is not confirmed yet (former-files.ts). */
+export const FORMER_FILES: SafetyKind = { of: "cluster", name: "systole-former-files-" };
+
 /** The results of drills (proofs.ts). An old copy may have been withdrawn since. */
 export const PROOFS: SafetyKind = { of: "cluster", name: "systole-proofs-" };
 
@@ -157,6 +160,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   NEVER_RUN,
   CREATION,
   FORMER_CONTAINERS,
+  FORMER_FILES,
   FENCED_FOR,
   // An old copy would give the turn to a second node (patch-turn.ts).
   { of: "cluster", name: "systole-patch" },
@@ -307,7 +311,7 @@ export function keepSafetyState(
   // The records were in a CIB, so they fit into one; if they do not, nothing of `wanted` is taken.
   const cib = edited.ok ? edited.cib : running;
   const notable = [...unwanted, ...restored].filter(
-    ({ kind }) => ![NEVER_RUN, CREATION, FORMER_CONTAINERS].includes(kind),
+    ({ kind }) => ![NEVER_RUN, CREATION, FORMER_CONTAINERS, FORMER_FILES].includes(kind),
   );
   return { cib, kept: [...new Set(notable.map(recordName))].sort() };
 }

@@ -294,6 +294,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       onResult: (result) => {
         this.#loops?.run((loops) => loops.result(result));
         noteStop(result, context);
+        this.#planning.files.result(result, context);
         followResult(this.#engine.ownership, result, context);
       },
     };

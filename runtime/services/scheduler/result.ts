@@ -30,10 +30,10 @@ export interface ScheduleOptions {
   readonly skipProbes?: boolean;
   /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
-  /** For a preview: the bundles whose whole rollout is in this plan. */
+  /** For a preview: the bundles and clones whose whole rollout is in this plan. */
   readonly replacedAtOnce?: readonly string[];
-  /** The outdated containers that wait for their turn in a rollout. Set by the scheduler itself. */
-  readonly keptContainers?: ReadonlySet<string>;
+  /** The outdated containers and instances that wait for their turn in a rollout. Set by the scheduler itself. */
+  readonly keptInstances?: ReadonlySet<string>;
   /**
    * The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself.
    */
@@ -219,7 +219,7 @@ export interface Schedule {
   /** Scores and capacities; empty unless requested. */
   readonly assignment: readonly AssignmentLine[];
   readonly problems: readonly PlanRemark[];
-  /** The bundles whose containers are being replaced one at a time. Absent if there is none. */
+  /** The bundles and clones that get a change one instance at a time. Absent if there is none. */
   readonly rollouts?: readonly Rollout[];
   /** Whether this partition has quorum, according to the CIB. */
   readonly quorate: boolean;

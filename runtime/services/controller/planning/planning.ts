@@ -30,6 +30,7 @@ import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
 import { Corrections } from "./corrections.ts";
 import { DataBindings } from "./data-bindings.ts";
+import { FileChanges } from "./file-changes.ts";
 import { withFormerContainers } from "./former-containers.ts";
 import { MoveTargets } from "./move-targets.ts";
 import { NewResources } from "./new-resources.ts";
@@ -99,6 +100,7 @@ function withFollowers(synapses: readonly Synapse[], first: readonly Synapse[]):
 
 export class Planning {
   targets = new MoveTargets();
+  readonly files = new FileChanges();
   readonly #deps: PlanningDeps;
   readonly #throttle = new PlanThrottle();
   readonly #background = new BackgroundPlan();
@@ -203,6 +205,7 @@ export class Planning {
     this.#corrections.clear();
     this.#retries.clear();
     this.#bindings.clear();
+    this.files.clear();
     this.targets = new MoveTargets();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
@@ -379,6 +382,8 @@ export class Planning {
     this.#bindings.planned(graph, context);
 
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
+    const confirmAtMs = this.files.planned(graph, this.#deps.engine.pendingOperations, context);
+    this.#recheckAtMs = earliest(this.#recheckAtMs, confirmAtMs);
     this.#reportProblems(plan.problems, context);
     if (publishRollouts(plan, context)) this.#followUps = 0;
     this.#deps.loops?.run((loops) => loops.planned(graph, this.#deps.engine.pendingOperations, context));

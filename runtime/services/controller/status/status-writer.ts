@@ -31,6 +31,7 @@ interface Item {
   readonly onCommit: (() => void) | undefined;
   readonly isForView: boolean;
   readonly isNeeded?: (() => boolean) | undefined;
+  readonly why?: string | undefined;
 }
 
 interface Batch {
@@ -79,6 +80,11 @@ export class StatusWriter {
     this.#add({ edits, onCommit, isForView: false });
   }
 
+  /** Like `write`, for edits of what an operator has configured. The history shows `why`. */
+  change(edits: readonly CibEdit[], why: string): void {
+    this.#add({ edits, onCommit: undefined, isForView: false, why });
+  }
+
   /**
    * Like `write`, for edits that hold only in the present view. They are dropped if the view changes before their
    * commit.
@@ -95,7 +101,7 @@ export class StatusWriter {
     this.#add({ edits, onCommit: undefined, isForView: false, isNeeded });
   }
 
-  #add({ edits: given, onCommit, isForView, isNeeded }: Item): void {
+  #add({ edits: given, onCommit, isForView, isNeeded, why }: Item): void {
     const valid = sanitizeEdits(given);
     if (!valid.ok) return;
     const { edits } = valid;
@@ -111,7 +117,7 @@ export class StatusWriter {
       onCommit();
       return;
     }
-    this.#waiting.push({ edits, onCommit, isForView, isNeeded });
+    this.#waiting.push({ edits, onCommit, isForView, isNeeded, why });
   }
 
   get deadlineMs(): number | undefined {
@@ -140,7 +146,8 @@ export class StatusWriter {
     const items = this.#waiting.splice(0, taken);
     this.#batch = { id: `${this.#idPrefix}:${this.#count}`, items, attempts: this.#attempts + 1 };
     const edits = editsOf(items);
-    const why = edits.every(isStatusEdit) ? "operation results and node states" : "the cluster keeps its own records";
+    const usual = edits.every(isStatusEdit) ? "operation results and node states" : "the cluster keeps its own records";
+    const why = items.find((item) => item.why !== undefined)?.why ?? usual;
     return { id: this.#batch.id, edits, who: this.#who, why };
   }
 

@@ -1,4 +1,5 @@
-// Rollouts: the containers of a changed bundle are replaced one at a time.
+// Rollouts: the containers of a changed bundle are replaced one at a time, and so the instances of a clone with files
+// are reloaded or restarted.
 //
 // A first plan keeps every outdated replica. If it shows that all others are healthy and stay so, a second plan
 // replaces one. Nothing is remembered, so a new coordinator, a cleanup and an undo need no rule of their own.
@@ -6,10 +7,10 @@
 import type { Rollout } from "../../../model/records/rollouts.ts";
 import { named } from "../../../model/status/format.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { isOutdated } from "../observe/outdated-replicas.ts";
+import { isOutdated, withOutdatedFiles } from "../observe/outdated-replicas.ts";
 import { containerOf, hasFailed } from "../observe/queries.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
-import type { Task } from "../order/plan.ts";
+import type { Plan, Task } from "../order/plan.ts";
 import { ranked } from "../place/lists.ts";
 import { isPromoted } from "../place/rows.ts";
 import { readCluster } from "../read.ts";
@@ -47,25 +48,60 @@ interface Turn {
 
 export function decideWithRollouts(cluster: Cluster): { decided: Decided; rollouts: readonly Rollout[] } {
   const { cib, options } = cluster.definitions;
-  const bundles = cluster.services.filter(
-    ({ id, definition, rows }) =>
-      definition.kind === "bundle" &&
-      definition.replicas.length > 1 &&
-      !options.replacedAtOnce?.includes(id) &&
-      rows.some(isOutdated),
+  const pools = cluster.services.filter(({ id, rows }) => rows.length > 1 && !options.replacedAtOnce?.includes(id));
+  const bundles = pools.filter(
+    ({ definition, rows }) => definition.kind === "bundle" && definition.replicas.length > 1 && rows.some(isOutdated),
   );
-  if (bundles.length === 0) return { decided: decide(cluster), rollouts: [] };
+  const clones = pools.filter((pool) => pool.pool !== undefined && !bundles.includes(pool) && hasOutdatedFiles(pool));
+  if (bundles.length + clones.length === 0) return { decided: decide(cluster), rollouts: [] };
 
-  const keeping = (ids: readonly string[]) => decide(readCluster(cib, { ...options, keptContainers: new Set(ids) }));
-  const outdated = bundles.flatMap(({ rows }) => rows.filter(isOutdated).flatMap((row) => containerOf(row)?.id ?? []));
+  const keeping = (ids: readonly string[]) => decide(readCluster(cib, { ...options, keptInstances: new Set(ids) }));
+  const outdated = [
+    ...bundles.flatMap(({ rows }) => rows.filter(isOutdated).flatMap((row) => containerOf(row) ?? [])),
+    ...clones.flatMap(({ rows }) => rows.flatMap(withOutdatedFiles)),
+  ].map(({ id }) => id);
   const first = keeping(outdated);
 
   const turns = first.cluster.services
     .filter(({ id }) => bundles.some((bundle) => bundle.id === id))
     .map((bundle) => turnOf(bundle, first));
-  const due = turns.flatMap((turn) => turn.due.map(({ container }) => container));
+  const due = [
+    ...turns.flatMap((turn) => turn.due.map(({ container }) => container)),
+    ...clones.flatMap((clone) => dueInstances(clone, first.plan)),
+  ];
   const decided = due.length === 0 ? first : keeping(outdated.filter((id) => !due.includes(id)));
-  return { decided, rollouts: turns.flatMap((turn) => rolloutOf(turn, decided) ?? []) };
+  return {
+    decided,
+    rollouts: [...turns.flatMap((turn) => rolloutOf(turn, decided) ?? []), ...clones.map(filesRollout)],
+  };
+}
+
+function hasOutdatedFiles({ rows }: Service): boolean {
+  return rows.some((row) => withOutdatedFiles(row).length > 0);
+}
+
+/**
+ * The instances of the row that gets its new files now: none while the `first` plan has work for the clone, and a
+ * primary last. Nothing halts this, because a failure takes the change back. A row that keeps failing delays no other.
+ */
+function dueInstances({ rows }: Service, first: Plan): string[] {
+  const parts = rows.flatMap(({ instances }) => (instances.some(hasCount) && !instances.every(runs) ? [] : instances));
+  const ids = new Set(parts.map(({ id }) => id));
+  const isBusy = parts.some(isPending) || first.tasks.some((task) => "instance" in task && ids.has(task.instance.id));
+
+  const outdated = rows.map(withOutdatedFiles).filter(({ length }) => length > 0);
+  const [next = []] = isBusy ? [] : ranked(outdated, (instances) => [-instances.some(isPromoted)]);
+  return next.map(({ id }) => id);
+}
+
+function filesRollout({ id: bundle, rows }: Service): Rollout {
+  const left = rows.filter((row) => withOutdatedFiles(row).length > 0).length;
+  return {
+    bundle,
+    state: "running",
+    advances: true,
+    text: `The change of ${bundle} has ${left} of its instances left.`,
+  };
 }
 
 /** Chooses the replicas to replace now, from the `first` plan, which keeps them all. */
@@ -98,7 +134,7 @@ function replicaOf(bundle: string, row: Row, { cluster, plan }: Decided): Replic
   const ids = new Set(parts.map(({ id }) => id));
   const tasks = plan.tasks.filter((task) => "instance" in task && ids.has(task.instance.id));
   const container = containerOf(row)?.id ?? "";
-  const outdated = cluster.definitions.options.keptContainers?.has(container) === true;
+  const outdated = cluster.definitions.options.keptInstances?.has(container) === true;
 
   const isUp = parts.every(runs);
   const stopsOrAwaitsMonitor = tasks.some((task) => isStop(task) || (task.kind === "monitor" && !outdated));

@@ -61,7 +61,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   }
 
   const instances = completeInstances(draft, inventory.services, frozenByTicket);
-  observeReplicas(inventory.services, definitions.options.keptContainers);
+  observeReplicas(inventory.services, definitions.options.keptInstances);
   freezeHosts(draft, links, instances);
   const hasFenceMethod =
     properties.haveWatchdog || properties.watchdogsFence || primitives.some(({ isFenceDevice }) => isFenceDevice);

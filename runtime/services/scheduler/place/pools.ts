@@ -47,7 +47,7 @@ const SCORE = INFINITY / 2;
  */
 function rolloutTerms({ cluster }: Board, containers: readonly Instance[]): Map<Instance, Term> {
   const terms = new Map<Instance, Term>();
-  if (!containers.some(({ id }) => cluster.definitions.options.keptContainers?.has(id))) return terms;
+  if (!containers.some(({ id }) => cluster.definitions.options.keptInstances?.has(id))) return terms;
 
   for (const instance of containers) {
     const node = currentNodeOf(instance);
