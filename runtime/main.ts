@@ -58,6 +58,7 @@ import { Observers } from "./node/observers.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { Planner } from "./node/planner/planner.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
+import type { CheckedNode } from "./node/remote/links.ts";
 import { Run } from "./node/restarts.ts";
 import { serveLogLevel } from "./node/rpc/log-level.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
@@ -424,7 +425,8 @@ async function assemble(
   });
 
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
-  const { contents, close: closeContents } = startFileService(host, plugins, config.stateDirectory);
+  const attachedNodes = (): CheckedNode[] => remotes.attachedNodes();
+  const { contents, close: closeContents } = startFileService({ ...config, host, plugins, attachedNodes });
   closers.push(clusterSecrets.close, closeContents);
 
   const { startedEpochMs, incarnation } = start;

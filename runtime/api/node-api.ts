@@ -78,7 +78,7 @@ export interface NodeApiDeps extends StatusDeps {
   readonly reporting: Reporting;
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value" | "values">;
-  readonly contents: Pick<FileReplica, "add" | "read">;
+  readonly contents: Pick<FileReplica, "add" | "read" | "stageOn">;
   readonly invitations: () => Promise<Invitations>;
   readonly remoteInvitations: () => Promise<Pick<RemoteInvitations, "invite" | "revoke">>;
   readonly formation: ViewFormation;

@@ -430,7 +430,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     startedParameters: () => new Map(agents.calls.records.all().map(([id, { parameters }]) => [id, parameters])),
     neededSecrets: () => agents.calls.neededSecrets(),
     followMovedSecrets: (configuredValue) => agents.calls.followMovedSecrets(configuredValue),
-    output: daemons.output,
+    output: agents.files.redacted(daemons.output),
     expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),

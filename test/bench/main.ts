@@ -61,6 +61,10 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "reading a power and rebooting through fence devices, with simulated devices; Debian's fence agents beside it [--rounds N]",
     run: async (options) => (await import("./fence.ts")).benchFence(options),
   },
+  files: {
+    summary: "changes of 1 to 500 files of nginx, and a failover with and without a transfer [--nodes N] [--runs N]",
+    run: async (options) => (await import("./files.ts")).benchFiles(options),
+  },
   footprint: {
     summary:
       "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--runs N] [--alone] [--systemd]",

@@ -67,6 +67,14 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     assert.match(await served(), /first/);
   });
 
+  await t.test("an undo removes a file that the change has added", async () => {
+    const added = "/etc/nginx/conf.d/added.conf";
+    const { version } = JSON.parse(await sh(`systole file set web ${added}=/dev/null --json`));
+    await sh(`systole cib undo ${version.epoch} --yes --wait`);
+    for (const node of NODES)
+      await eventually(async () => (await lab.attempt(node, `test -e ${added}`)).code === 1, `${node} has removed it`);
+  });
+
   await t.test("a typing error, or a certificate without its key, changes no node", async () => {
     assert.match(
       await fails(`echo 'servr {}' >s; systole file set web ${SITE}=s /etc/nginx/conf.d/new.conf=/dev/null`),
@@ -93,7 +101,10 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     await sh(`echo '# none' >p; chmod 600 p; systole file set web ${auth}=p`);
     assert.equal(await sh(`stat -c %a ${auth}`), "600");
     await fails(`echo 'hunter2hunter2 on;' >p; systole file set web ${auth}=p --force`);
-    assert.doesNotMatch(await sh("systole events; systole status; cat /etc/systole/node.log"), /hunter2/);
+    assert.doesNotMatch(
+      await sh("systole events; systole status; systole resource logs web; cat /etc/systole/node.log"),
+      /hunter2/,
+    );
     await sh(`systole file delete web ${auth} --wait`);
 
     await sh("mkdir -m 700 /etc/closed; touch /etc/closed/file; ln -s hosts /etc/link");

@@ -281,7 +281,7 @@ test("a file of a unit is reloaded, unless the unit has no reload or reads it as
 }, async (t) => {
   const reloadable = `${SLEEP}EnvironmentFile=-/run/app/*.env\nExecReload=/bin/cp /run/app/conf /run/reloaded\n`;
   const { sh, show, failures } = await startSite(t, () => ({ "app.service": reloadable, "plain.service": SLEEP }));
-  const restarts = async (id: string, name: string, text: string, isForeseen = true) => {
+  const restarts = async (id: string, name: string, text: string) => {
     const [command, pid] = [
       `echo ${text} >/run/s; systole file set ${id} /run/${id}/${name}=/run/s`,
       show("MainPID", id),
@@ -289,15 +289,15 @@ test("a file of a unit is reloaded, unless the unit has no reload or reads it as
     const plan = await sh(`${command} --plan`);
     await sh(command);
     const isRestarted = show("MainPID", id) !== pid;
-    if (isForeseen) assert.equal(/Restart/.test(plan), isRestarted, plan);
+    assert.equal(/Restart/.test(plan), isRestarted, plan);
     return isRestarted;
   };
   for (const id of ["app", "plain"]) await sh(`systole resource create ${id} ${AGENTS.agent(`${id}.service`)} --wait`);
   await sh("mkdir /run/app; touch /run/app/conf");
 
-  assert.deepEqual([await restarts("app", "a.env", "A=1", false), await restarts("app", "b.env", "B=1")], [true, true]);
+  assert.deepEqual([await restarts("app", "a.env", "A=1"), await restarts("app", "b.env", "B=1")], [true, true]);
   assert.deepEqual([await restarts("app", "conf", "one"), await sh("cat /run/reloaded")], [false, "one"]);
-  assert.deepEqual([await restarts("plain", "conf", "1", false), await restarts("plain", "conf", "2")], [true, true]);
+  assert.deepEqual([await restarts("plain", "conf", "1"), await restarts("plain", "conf", "2")], [true, true]);
   assert.deepEqual(failures(), []);
 });
 
@@ -314,6 +314,11 @@ test("a unit that fails with its first file gets back the one that was there", {
   // An edit in place is the only copy.
   await sh("systole file set app /run/conf; echo mine >/run/conf; ! systole file set app /run/conf");
   assert.deepEqual([await sh("cat /run/conf"), await sh("cat /run/.conf.systole-2*")], ["good", "mine"]);
+
+  // The cluster needs no command to stay for it.
+  await sh("systole config export | sed 's/good/typo/' >/run/cluster.ts; systole config apply /run/cluster.ts --yes");
+  const isBack = async () => (await sh("systole file get app /run/conf")) === "good";
+  await eventually(async () => (await isBack()) && show("ActiveState", "app") === "active", "it is taken back");
 });
 
 test("a unit that the cluster owns gets a secret as a credential, which systemd does not show", { skip }, async (t) => {

@@ -2,6 +2,7 @@
 // may run each resource.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -87,4 +88,45 @@ test("a backup brings the files to a blank machine, and the private ones only wi
   await cluster.startAll();
   await cluster.runs(node, "app");
   assert.deepEqual([read("key"), read("conf")], ["kiwi", "one"]);
+});
+
+test("new files are checked for a disabled resource, and on a remote node", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const remotes = await RemoteNodes.create(cluster);
+  const member = cluster.node("n1");
+  const { path, source, read } = filesIn(cluster);
+  await cluster.startAll();
+  await cluster.give(member, configuration(cluster, { resources: remotes.connections() }));
+  await remotes.joinAll(member);
+
+  // The agent's check refuses a program that is not executable.
+  const set = (mode, comment) => {
+    const program = source("run", `#!/bin/sh\n# ${comment}\nexec sleep infinity\n`);
+    return cluster.attempt(member, `systole file set app ${program} --mode ${mode} ${OWNER} --json`);
+  };
+  const refusal = async () => {
+    const { out, err } = await set("0644", "bad");
+    return JSON.parse(out + err).error.message;
+  };
+  await cluster.sh(member, `systole resource create app process --param program=${path("run")} --disabled`);
+  assert.equal((await set("0755", "first")).code, 0);
+  assert.match(await refusal(), /refuses the new files on n1/);
+
+  await cluster.sh(member, "systole constraint add app never-on n1");
+  assert.match(await refusal(), /refuses the new files on r1/);
+  assert.equal(read("run"), undefined);
+});
+
+test("large files reach the other members, and an export with them can be applied", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  const { source } = filesIn(cluster);
+  await cluster.startAll();
+  await cluster.give(cluster.node("n1"), configuration(cluster, { resources: dummy("app") }));
+
+  // Random bytes defeat the compression of a configuration's result.
+  const files = [0, 32 * 1024, 1024 * 1024, 700_001].map((size) => source(`f${size}`, randomBytes(size)));
+  const set = `systole file set app ${files.join(" ")} ${OWNER} --force`;
+  await cluster.sh(cluster.node("n1"), `systole resource stop app --wait; ${set}`);
+  const plan = "systole config export >cluster.ts; systole config plan cluster.ts --json";
+  assert.deepEqual(JSON.parse(await cluster.sh(cluster.node("n2"), `cd ${cluster.directory}; ${plan}`)).changes, []);
 });

@@ -8,18 +8,22 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
+import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { changedFiles, hasNodeParameters, ownedFiles, type ResourceFile } from "../../model/files/configured.ts";
-import { isFileParameter, parameterOf } from "../../model/files/parameters.ts";
+import { filesIn, isFileParameter, parameterOf } from "../../model/files/parameters.ts";
 import { refusedFiles } from "../../model/files/rules.ts";
 import { LocalData } from "../../model/records/preflight/local-data.ts";
 import { isAnyWithin, qualified } from "../../model/records/preflight/suppliers.ts";
-import { identityOf, presencesIn, startMeta, type Target, targetsOn } from "../../model/records/preflight/targets.ts";
+import { identityOf, presencesIn, startMeta, type Target, targetOn } from "../../model/records/preflight/targets.ts";
 import { definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import type { FileReplica } from "../../node/files/replica.ts";
 import type { NodeHost } from "../../node/node-host.ts";
+import { whileMember } from "../../node/rpc/while-member.ts";
+import { poll } from "../../os/poll.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { ownerOf } from "../../services/remote/node-state.ts";
 
 interface Member {
   readonly id: NodeId;
@@ -29,7 +33,7 @@ interface Member {
 export interface FileAdmissionDeps {
   readonly host: Pick<NodeHost, "standing" | "rpc" | "events">;
   readonly config: { readonly nodes: readonly Member[] };
-  readonly contents: Pick<FileReplica, "read">;
+  readonly contents: Pick<FileReplica, "read" | "stageOn">;
 }
 
 interface Change {
@@ -38,14 +42,16 @@ interface Change {
   readonly moment: Moment;
 }
 
-/** A node on which a resource's new files can be tried. */
+/** A node on which a resource's new files can be tried. A remote node has the id of its owner. */
 interface Site extends Member {
+  readonly isRemote?: boolean;
   readonly target: Target;
   readonly isRunning: boolean;
 }
 
 /** An operator waits, and a second node is asked only if the first cannot tell. */
 const MAX_STANDBYS = 2;
+const VIEW_WAIT = { intervalMs: 20, timeoutMs: 10_000 };
 
 const refusal = (code: RefusalCode, reason: string): ChangeOutcome => ({
   outcome: "refused",
@@ -53,16 +59,16 @@ const refusal = (code: RefusalCode, reason: string): ChangeOutcome => ({
   reason: reason.slice(0, MESSAGE_LIMITS.textCharacters),
 });
 
-function membersOf({ host, config }: FileAdmissionDeps): Member[] {
-  return config.nodes.filter(({ id }) => host.rpc.members.includes(id));
+const NO_QUORUM = refusal("no-quorum", "Files cannot be changed without quorum.");
+
+/** Waits for a view that is forming, as after the eviction of a member that has not answered. */
+async function hasQuorum({ host }: FileAdmissionDeps): Promise<boolean> {
+  await poll(() => host.standing?.established === true, VIEW_WAIT);
+  return host.standing?.primary === true;
 }
 
-/** These calls may take long, so a failed member is not awaited beyond its eviction. */
-function whileMember<Result>({ host }: FileAdmissionDeps, id: NodeId, call: Promise<Result | undefined>) {
-  return new Promise<Result | undefined>((resolve, reject) => {
-    const stopListening = host.events.listen({ changed: () => host.rpc.members.includes(id) || resolve(undefined) });
-    call.then(resolve, reject).finally(stopListening);
-  });
+function membersOf({ host, config }: FileAdmissionDeps): Member[] {
+  return config.nodes.filter(({ id }) => host.rpc.members.includes(id));
 }
 
 /** A file would replace what a service writes itself, according to the nodes' surveys. */
@@ -78,32 +84,43 @@ function dataProblem(files: readonly ResourceFile[], members: readonly Member[],
 }
 
 async function storageProblem(deps: FileAdmissionDeps, files: readonly ResourceFile[]): Promise<string | undefined> {
-  for (const { path, digest } of files) {
-    const [content] = await deps.contents.read([digest]);
-    if (content === undefined)
-      return `No member has this version of ${path}: it is from another cluster, or was replaced more than 30 days ago. Use "systole file set".`;
-  }
-
-  const { rpc } = deps.host;
   const digests = [...new Set(files.map(({ digest }) => digest))];
+  const contents = await deps.contents.read(digests);
+  const lost = files.find(({ digest }) => contents[digests.indexOf(digest)] === undefined);
+  if (lost !== undefined)
+    return `No member has this version of ${lost.path}: it is from another cluster, or was replaced more than 30 days ago. Use "systole file set".`;
+
   const staging = membersOf(deps).map(async ({ id, name }) => {
-    const response = await whileMember(deps, id, rpc.call(id, "stageFiles", { digests }));
-    const { problem } = response ?? { problem: "It did not respond." };
-    return problem === undefined || !rpc.members.includes(id) ? [] : `${name} has not stored the files. ${problem}`;
+    const problem = await deps.contents.stageOn(id, digests);
+    return problem === undefined ? [] : `${name} has not stored the files. ${problem}`;
   });
   return (await Promise.all(staging)).flat().join(" ") || undefined;
 }
 
-/** Standbys first, and then one node that runs the service. Nothing is written in maintenance. */
-function sitesFor(resource: string, members: readonly Member[], { before, after, moment }: Change): Site[] {
-  const sites = members.flatMap((member) => {
-    const target = targetsOn(after, member.name, moment).get(resource);
-    const presence = presencesIn(findNodeState(before, member.name)).get(resource) ?? "stopped";
-    const isUsable = target !== undefined && !target.isPaused && presence !== "unsettled";
-    return isUsable ? { ...member, target, isRunning: presence !== "stopped" } : [];
+/** The members, and then the connected remote nodes, that may run the resource. A disabled one counts too. */
+function placesOf(resource: string, members: readonly Member[], { before, after, moment }: Change): Site[] {
+  const remotes = [...remoteNodes(before).values()].flatMap(({ name, kind }) => {
+    const owner = kind !== "bundle" && isConnected(before, name) ? ownerOf(before, name) : undefined;
+    return owner === undefined ? [] : { id: owner.member, name, isRemote: true };
   });
-  const standbys = sites.filter(({ isRunning }) => !isRunning).slice(0, MAX_STANDBYS);
-  return [...standbys, ...sites.filter(({ isRunning }) => isRunning).slice(0, 1)];
+
+  return [...members, ...remotes].flatMap((node) => {
+    const target = targetOn(after, resource, node.name, moment);
+    const presence = presencesIn(findNodeState(before, node.name)).get(resource) ?? "stopped";
+    return target === undefined || presence === "unsettled"
+      ? []
+      : { ...node, target, isRunning: presence !== "stopped" };
+  });
+}
+
+/** Standbys first, and then one node that runs the service. Nothing is written in maintenance. */
+function sitesAmong(places: readonly Site[]): Site[] {
+  const hasPrivateFile = ({ target }: Site) =>
+    filesIn(Object.fromEntries(target.parameters)).some((file) => file.isPrivate);
+  const sites = places.filter(({ target }) => !target.isPaused);
+  // A remote node gets a private file only with the service.
+  const standbys = sites.filter((site) => !site.isRunning && !(site.isRemote && hasPrivateFile(site)));
+  return [...standbys.slice(0, MAX_STANDBYS), ...sites.filter(({ isRunning }) => isRunning).slice(0, 1)];
 }
 
 /**
@@ -120,8 +137,9 @@ async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, momen
 
   const check = async (parameters: Iterable<[string, string]>) => {
     const call = { resource: identityOf(target), meta: startMeta(after, target.resource, name), isRunning };
-    const trial = deps.host.rpc.call(site.id, "tryFiles", { ...call, parameters: Object.fromEntries(parameters) });
-    const finding = await whileMember(deps, site.id, trial);
+    const request = { ...call, parameters: Object.fromEntries(parameters), ...(site.isRemote && { remoteNode: name }) };
+    const trial = deps.host.rpc.call(site.id, "tryFiles", request);
+    const finding = await whileMember(deps.host, site.id, trial);
     return finding && qualified(finding, absent);
   };
 
@@ -135,12 +153,9 @@ async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, momen
 }
 
 async function trialProblem(resource: string, deps: FileAdmissionDeps, change: Change): Promise<string | undefined> {
-  const members = membersOf(deps);
-  const sites = sitesFor(resource, members, change);
-  const isPaused = ({ name }: Member) =>
-    targetsOn(change.after, name, change.moment).get(resource)?.isPaused === true &&
-    (presencesIn(findNodeState(change.before, name)).get(resource) ?? "stopped") !== "stopped";
-  if (sites.length === 0 && members.some(isPaused))
+  const places = placesOf(resource, membersOf(deps), change);
+  const sites = sitesAmong(places);
+  if (sites.length === 0 && places.some(({ isRunning }) => isRunning))
     return `The new files of ${resource} cannot be checked in maintenance. End it first, or add --force.`;
 
   for (const site of sites) {
@@ -170,13 +185,14 @@ export async function refuseFiles(
 
   const files = changedFiles(before, after);
   if (files.length === 0) return undefined;
-  if (deps.host.standing?.primary !== true) return refusal("no-quorum", "Files cannot be changed without quorum.");
+  if (!(await hasQuorum(deps))) return NO_QUORUM;
 
   const change = { before, after, moment: momentNow() };
   const ofData = dataProblem(files, membersOf(deps), change);
   if (ofData !== undefined) return refusal("file-refused", ofData);
   const ofStorage = await storageProblem(deps, files);
   if (ofStorage !== undefined) return refusal("file-unstored", ofStorage);
+  if (!(await hasQuorum(deps))) return NO_QUORUM;
 
   const resources = force ? [] : [...new Set(files.map(({ resource }) => resource))];
   const objection = (await Promise.all(resources.map((id) => trialProblem(id, deps, change)))).find(Boolean);

@@ -15,8 +15,8 @@ export interface FileHandlerDeps {
 
 export function fileHandlers({ host, contents }: FileHandlerDeps): Pick<ApiHandlers, keyof typeof FILE_METHODS> {
   return {
-    "file-store": async ({ content }) => {
-      await contents.add(Buffer.from(content, "base64")).catch((error: unknown) => {
+    "file-store": async (params) => {
+      await contents.add(params.contents.map((content) => Buffer.from(content, "base64"))).catch((error: unknown) => {
         const text = `Nothing was changed: the node's state directory cannot be written (${systemCode(error) || errorText(error)}).`;
         throw new SystoleError("file-unstored", text);
       });

@@ -151,7 +151,7 @@ export class Change {
     const size = aboveMeasuredSize(edited.cib, cib);
     const activated = withActivations(cib, edited.cib);
     const findings = await findingsOf({ before: cib, after: activated }, askThrough(this.#session));
-    const after = findings?.cib ?? activated;
+    const after = await this.#withUnitRestarts({ before: cib, after: findings?.cib ?? activated });
     if (configSection(cib, "resources") !== configSection(after, "resources"))
       this.#dataWarnings ??= await (await import("./data-warnings.ts")).dataWarnings(this.#session, {
         before: cib,
@@ -225,6 +225,11 @@ export class Change {
   async #fileDifferences(change: CibPair): Promise<Preview["files"]> {
     if (changedFiles(change.before, change.after).length === 0) return undefined;
     return await (await import("../files/differences.ts")).fileDifferences(this.#session, change, this.#spec.contents);
+  }
+
+  async #withUnitRestarts(change: CibPair): Promise<Element> {
+    if (changedFiles(change.before, change.after).length === 0) return change.after;
+    return await (await import("../files/unit-restarts.ts")).withUnitRestarts(this.#session, change);
   }
 
   /** Sends the node the contents that the change needs. */

@@ -7,8 +7,8 @@ import { type ClusterDocument, ConfigFileError, readDocument } from "../../model
 import { GuestFailure, GuestGone, loadOnce } from "../../plugin-host/sandboxing.ts";
 import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } from "./bundle.ts";
 
-/** The limit for the file's result after decompression. It exceeds the size limit of a CIB. */
-const LARGEST_BYTES = 64 * 1024 * 1024;
+/** The limit for the file's result after decompression. It exceeds the limits of a CIB and of its files. */
+const LARGEST_BYTES = 256 * 1024 * 1024;
 
 export interface ReadConfiguration {
   readonly document: ClusterDocument;

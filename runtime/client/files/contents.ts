@@ -9,6 +9,8 @@ import type { Session } from "../session.ts";
 
 /** The node may have to ask each member, or sync a busy disk. */
 const TIMEOUT = { timeoutMs: 60_000 };
+/** Each request ends within its timeout, also if 63 members fetch it. */
+const BATCH_CHARACTERS = 512 * 1024;
 /** The first line of a key in PEM, OpenSSH or OpenPGP format. */
 const PRIVATE_KEY = /-----BEGIN [A-Z0-9 ]*PRIVATE KEY( BLOCK)?-----/;
 
@@ -44,8 +46,15 @@ export async function readContent(session: ContentSession, digest: string): Prom
 }
 
 export async function storeContents(session: ContentSession, contents: Contents): Promise<void> {
-  for (const content of contents.values())
-    await session.call("file-store", { content: Buffer.from(content).toString("base64") }, TIMEOUT);
+  const waiting = [...contents.values()].map((content) => Buffer.from(content).toString("base64"));
+  while (waiting.length > 0) {
+    let characters = 0;
+    const excess = waiting.findIndex(({ length }, at) => {
+      characters += length;
+      return at > 0 && characters > BATCH_CHARACTERS;
+    });
+    await session.call("file-store", { contents: waiting.splice(0, excess < 0 ? waiting.length : excess) }, TIMEOUT);
+  }
 }
 
 /** Whether a mode keeps other users from reading. */

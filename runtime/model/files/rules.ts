@@ -59,7 +59,8 @@ function pairProblem({ name, value, set, owner }: WrittenPair, cib: Element): st
 
 /** A set that other elements refer to would give its files to them too. */
 function sharedSetProblem(configuration: Element, pairs: readonly WrittenPair[]): string | undefined {
-  const ids = new Set(pairs.flatMap(({ set }) => [set, ...set.children].map(idOf)));
+  const sets = new Set(pairs.map(({ set }) => set));
+  const ids = new Set([...sets].flatMap((set) => [set, ...set.children].map(idOf)));
   const isShared = subtree(configuration).some(({ attributes: { "id-ref": id } }) => id !== undefined && ids.has(id));
   return isShared ? "A set of parameters with files or credentials cannot be shared by an id-ref." : undefined;
 }

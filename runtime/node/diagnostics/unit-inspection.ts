@@ -5,7 +5,9 @@ import { membersOf, readTriggered } from "../../../sdk/systemd/family.ts";
 import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
 import { type ShownUnit, unitProperty } from "../../../sdk/systemd/properties.ts";
 import { given } from "../../kernel/objects.ts";
+import { withDeadline } from "../../os/deadline.ts";
 import { runTool } from "../../os/programs/run.ts";
+import { unreloadableFiles } from "../../plugin-host/files/systemd.ts";
 import type { UnitInspection } from "../../protocol/peer/health-check.ts";
 import type { RpcParams } from "../../protocol/peer/rpc.ts";
 import { familyFindings, familyOf, relationsOf, UNIT_NAME, unitReader } from "./unit-starters.ts";
@@ -59,8 +61,17 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
 }
 
 /** Inspects the unit on this machine. The result is empty if systemctl fails, as on a machine without systemd. */
-export function inspectUnitHere({ unit, resource }: RpcParams<"unit">): Promise<UnitInspection> {
+export async function inspectUnitHere({
+  unit,
+  resource,
+  listsRestartFiles,
+}: RpcParams<"unit">): Promise<UnitInspection> {
+  if (listsRestartFiles) {
+    const restartFiles = await withDeadline(TIMEOUT_MS, (signal) => unreloadableFiles(unit, signal)).catch(() => []);
+    return { ...NOTHING, restartFiles };
+  }
+
   const systemctl: Systemctl = async (args) =>
     (await runTool(["systemctl", ...args], { timeoutMs: TIMEOUT_MS })).stdout;
-  return inspectUnit(systemctl, unit, resource).catch(() => NOTHING);
+  return await inspectUnit(systemctl, unit, resource).catch(() => NOTHING);
 }

@@ -1,27 +1,23 @@
 // Keeps the contents of the configured files on this member, and exchanges them with the others. See "Files" in
 // docs/internals/replicated-state.md.
 
-import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { NONE } from "../../kernel/objects.ts";
 import { ownedFiles } from "../../model/files/configured.ts";
-import { MAX_FILE_BYTES, type OwnedFile } from "../../model/files/parameters.ts";
+import type { OwnedFile } from "../../model/files/parameters.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
-import type { PeerRpc } from "../rpc/peer-rpc.ts";
+import type { NodeHost } from "../node-host.ts";
+import { whileMember } from "../rpc/while-member.ts";
 import { type ContentStore, digestOf } from "./store.ts";
+import { fetchFrom, readPieces } from "./transfer.ts";
 
 /** The pause before the next attempt to get a missing content. */
 const RETRY_MS = 10_000;
 
 export interface FileReplicaDeps {
-  readonly host: {
-    readonly cib: Element;
-    readonly standing: QuorumState | undefined;
-    readonly rpc: Pick<PeerRpc, "peers" | "serve" | "call">;
-    bug(error: unknown): void;
-  };
+  readonly host: Pick<NodeHost, "cib" | "standing" | "rpc" | "events" | "bug">;
   readonly store: ContentStore;
   readonly timers: Pick<Timers, "after">;
 }
@@ -38,7 +34,7 @@ export class FileReplica {
   constructor(deps: FileReplicaDeps) {
     this.#deps = deps;
     const { rpc } = deps.host;
-    rpc.serve("contents", async ({ digests }) => ({ contents: await this.#batchOf(digests) }));
+    rpc.serve("contents", (request) => readPieces(deps.store, request));
     rpc.serve("stageFiles", async ({ digests }, from) => {
       const problem = await this.stage(digests, from);
       return problem === undefined ? {} : { problem };
@@ -55,9 +51,22 @@ export class FileReplica {
     if (!isSame && hasWork) this.#synchronizeInBackground();
   }
 
-  /** Stores a content that a client has sent, for a change that follows. Rejects with the system's error. */
-  async add(content: Uint8Array): Promise<void> {
-    await this.#deps.store.write(content);
+  /**
+   * Stores contents that a client has sent, for a change that follows. The peers fetch them now, so that the change
+   * does not wait for all at once. Rejects with the system's error.
+   */
+  async add(contents: readonly Uint8Array[]): Promise<void> {
+    await this.#deps.store.write(contents);
+    const { rpc } = this.#deps.host;
+    const digests = contents.map(digestOf);
+    await Promise.all(rpc.peers.map((peer) => this.stageOn(peer, digests)));
+  }
+
+  /** Has a member get these contents onto its disk. Resolves with the reason if that fails, unless it has left. */
+  async stageOn(member: NodeId, digests: readonly string[]): Promise<string | undefined> {
+    const { host } = this.#deps;
+    const response = await whileMember(host, member, host.rpc.call(member, "stageFiles", { digests }));
+    return host.rpc.members.includes(member) ? (response ?? { problem: "It did not respond." }).problem : undefined;
   }
 
   /** The contents, in the same order. Undefined for one that no member has. A full disk does not prevent that. */
@@ -66,9 +75,9 @@ export class FileReplica {
     for (const digest of new Set(digests)) found.set(digest, await this.#deps.store.read(digest));
 
     const missing = digests.filter((digest) => found.get(digest) === undefined);
-    for await (const content of this.#fetch(missing)) {
-      found.set(digestOf(content), content);
-      await this.add(content).catch(() => undefined);
+    for await (const contents of this.#fetch(missing)) {
+      for (const content of contents) found.set(digestOf(content), content);
+      await this.#deps.store.write(contents).catch(() => undefined);
     }
     return digests.map((digest) => found.get(digest));
   }
@@ -81,9 +90,9 @@ export class FileReplica {
       if ((await store.read(digest)) === undefined || !(await store.touch(digest))) missing.add(digest);
 
     try {
-      for await (const content of this.#fetch([...missing], source)) {
-        await store.write(content);
-        missing.delete(digestOf(content));
+      for await (const contents of this.#fetch([...missing], source)) {
+        await store.write(contents);
+        for (const content of contents) missing.delete(digestOf(content));
       }
     } catch (error) {
       return `Its state directory cannot be written (${systemCode(error) || errorText(error)}).`;
@@ -96,31 +105,15 @@ export class FileReplica {
     this.#cancelRetry?.();
   }
 
-  /** Some of the contents. A response stays short, so that the messages of a failover do not wait behind it. */
-  async #batchOf(digests: readonly string[]): Promise<Uint8Array[]> {
-    const contents: Uint8Array[] = [];
-    let bytes = 0;
-    for (const digest of digests) {
-      const content = await this.#deps.store.read(digest);
-      if (content === undefined) continue;
-      if (contents.length > 0 && bytes + content.length > MAX_FILE_BYTES / 4) break;
-
-      contents.push(content);
-      bytes += content.length;
-    }
-    return contents;
-  }
-
-  /** Asks one peer after the other, each until it has no more. */
-  async *#fetch(digests: readonly string[], first?: NodeId): AsyncGenerator<Uint8Array> {
+  /** Asks one peer after the other. */
+  async *#fetch(digests: readonly string[], first?: NodeId): AsyncGenerator<Uint8Array[]> {
     const { rpc } = this.#deps.host;
     const missing = new Set(digests);
     for (const peer of rpc.peers.toSorted((a, b) => Number(b === first) - Number(a === first))) {
-      while (missing.size > 0 && !this.#isClosed) {
-        const response = await rpc.call(peer, "contents", { digests: [...missing] });
-        const contents = response?.contents.filter((content) => missing.delete(digestOf(content))) ?? [];
-        if (contents.length === 0) break;
-        yield* contents;
+      for await (const contents of fetchFrom(rpc, peer, [...missing])) {
+        if (this.#isClosed) return;
+        for (const content of contents) missing.delete(digestOf(content));
+        yield contents;
       }
     }
   }

@@ -1,12 +1,14 @@
 // The contents of the cluster's files on this node's disk, each under its digest. Every read verifies it.
 
 import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
 import { mkdir, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { MAX_TOTAL_BYTES } from "../../model/files/parameters.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { writeFileDurably } from "../../os/durable-file.ts";
+import { writeFilesDurably } from "../../os/durable-file.ts";
 
 /** How long a content stays after its last use, so that a change can be undone. */
 export const KEPT_MS = 30 * 24 * 3_600_000;
@@ -36,11 +38,18 @@ export class ContentStore {
     return content !== undefined && digestOf(content) === digest ? content : undefined;
   }
 
-  /** Resolves when the content is on the disk. Rejects with the system's error. */
-  write(content: Uint8Array): Promise<void> {
+  /** Unverified. Empty if it is missing or unreadable. */
+  async readPiece(digest: string, start: number, bytes: number): Promise<Uint8Array> {
+    const stream = createReadStream(join(this.#directory, digest), { start, end: start + bytes - 1 });
+    return await buffer(stream).catch(() => new Uint8Array());
+  }
+
+  /** Resolves when the contents are on the disk. Rejects with the system's error. */
+  write(contents: readonly Uint8Array[]): Promise<void> {
+    const files = new Map(contents.map((content) => [digestOf(content), content]));
     return this.#inTurn(async () => {
       await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await writeFileDurably(join(this.#directory, digestOf(content)), content);
+      await writeFilesDurably(this.#directory, files);
     });
   }
 

@@ -43,6 +43,7 @@ export class Entitlements {
   readonly #placed = new Map<string, Set<string>>();
   /** The transition key of each instance's last stop. */
   readonly #stops = new Map<string, string>();
+  readonly #trials = new Set<{ readonly resource: string; readonly digests: readonly string[] }>();
   /** Probes that lack a secret, by the id of the call. */
   readonly #blindProbes = new Set<number>();
 
@@ -75,9 +76,21 @@ export class Entitlements {
   /** Only a node on which the resource is placed gets a private file. */
   coversContent(digest: string, instance: string): boolean {
     if (this.#placed.get(instance)?.has(digest) === true) return true;
+    if ([...this.#trials].some((trial) => trial.resource === instance && trial.digests.includes(digest))) return true;
     const isOwn = (file: ResourceFile) =>
       file.resource === baseId(instance) && file.digest === digest && !file.isPrivate;
     return this.covers(instance) && ownedFiles(this.#deps.cib()).some(isOwn);
+  }
+
+  /** Lets the node read the files of a change while it tries them. Undefined if it may not have them. */
+  async duringTrial<Result>(resource: string, parameters: Parameters, run: () => Promise<Result>) {
+    const files = filesIn(parameters);
+    const isPlaced = [...this.#placed.keys()].some((instance) => baseId(instance) === resource);
+    if (!isPlaced && (!this.covers(resource) || files.some(({ isPrivate }) => isPrivate))) return undefined;
+
+    const trial = { resource, digests: files.map(({ digest }) => digest) };
+    this.#trials.add(trial);
+    return await run().finally(() => this.#trials.delete(trial));
   }
 
   /**

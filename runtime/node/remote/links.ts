@@ -6,6 +6,7 @@
 import type { FromDaemon, FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkMethod, LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
+import type { Entitlements } from "./entitlements.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import type { Link } from "./link.ts";
 import type { RemoteSession, SessionDeps } from "./session.ts";
@@ -14,6 +15,7 @@ import type { RemoteSession, SessionDeps } from "./session.ts";
 export interface CheckedNode {
   readonly name: string;
   readonly link: Pick<Link<FromDaemon, FromOwner>, "request">;
+  readonly entitlements: Pick<Entitlements, "duringTrial">;
   setAttribute(name: string, value: string | null): void;
 }
 
@@ -136,7 +138,7 @@ export class RemoteLinks {
 
     const setAttribute = (attribute: string, value: string | null): void =>
       input({ type: "link-message", link: id, message: { type: "attribute", name: attribute, value, dampeningMs: 0 } });
-    if (link !== undefined) connection.checked = { name, link, setAttribute };
+    if (link && session) connection.checked = { name, link, entitlements: session.entitlements, setAttribute };
   }
 
   /**

@@ -56,10 +56,10 @@ export interface SessionDeps extends EntitlementDeps {
 
 export class RemoteSession {
   readonly handlers: LinkHandlers;
+  readonly entitlements: Entitlements;
   readonly #node: string;
   readonly #deps: SessionDeps;
   readonly #send: (message: FromOwner) => void;
-  readonly #entitlements: Entitlements;
   readonly #view: ViewPublisher;
   /** The node's attributes: those in the CIB at the start of the session, with the node's writes since. */
   readonly #attributes: Map<string, string>;
@@ -69,7 +69,7 @@ export class RemoteSession {
     this.#node = node;
     this.#deps = deps;
     this.#send = send;
-    this.#entitlements = new Entitlements(node, deps);
+    this.entitlements = new Entitlements(node, deps);
     this.#view = new ViewPublisher(node, send);
     this.#attributes = attributesOf(deps.cib(), node);
     this.handlers = this.#createHandlers();
@@ -82,7 +82,7 @@ export class RemoteSession {
 
   send(message: OwnerMessage): void {
     // "noted": the result of an operation is committed to the CIB.
-    if (message.type === "noted") this.#entitlements.noted(message.resource, message.transitionKey);
+    if (message.type === "noted") this.entitlements.noted(message.resource, message.transitionKey);
     if (message.type !== "call") {
       this.#send(message);
       return;
@@ -92,7 +92,7 @@ export class RemoteSession {
     // for it.
     this.changed();
     this.#view.beforeCall(this.#deps.cib(), message.call.resource.id);
-    this.#send(this.#entitlements.admit(message));
+    this.#send(this.entitlements.admit(message));
   }
 
   /** Returns the message as the node machine may see it, if at all. */
@@ -106,7 +106,7 @@ export class RemoteSession {
       case "diagnosis":
         return { ...message, text: this.#clean(message.text) };
       case "outcome": {
-        const outcome = this.#entitlements.outcomeOf(message.id, message.outcome);
+        const outcome = this.entitlements.outcomeOf(message.id, message.outcome);
         const { reason } = outcome;
         return { ...message, outcome: reason === undefined ? outcome : { ...outcome, reason: this.#clean(reason) } };
       }
@@ -150,7 +150,7 @@ export class RemoteSession {
   }
 
   #requireRecord(resource: string): void {
-    if (!this.#entitlements.covers(resource)) this.#refuse("a shared record", resource);
+    if (!this.entitlements.covers(resource)) this.#refuse("a shared record", resource);
   }
 
   async #replaceRecord({ resource, expected, value }: LinkParams<"replace-record-once">) {
@@ -174,17 +174,17 @@ export class RemoteSession {
       },
       "replace-record-once": (params) => writeOnce(this.#node, params, () => this.#replaceRecord(params)),
       secret: async ({ name, resource }) => {
-        if (!this.#entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);
+        if (!this.entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);
         const secret = await secretValue(name);
         if (secret === undefined) throw new Error(`${secretReference(name)} has no value. Run "${setCommand(name)}".`);
         return { secret };
       },
       content: async ({ resource, digest }) => {
-        if (!this.#entitlements.coversContent(digest, resource)) this.#refuse("that file", resource);
+        if (!this.entitlements.coversContent(digest, resource)) this.#refuse("that file", resource);
         return given({ content: await this.#deps.content(digest) });
       },
       replica: async ({ resource }) => {
-        if (!this.#entitlements.isPlaced(resource)) this.#refuse("the key of a replica", resource);
+        if (!this.entitlements.isPlaced(resource)) this.#refuse("the key of a replica", resource);
         return given({ access: await this.#deps.replicaAccess(resource) });
       },
       bundle: async ({ sha512 }) => {
@@ -192,7 +192,7 @@ export class RemoteSession {
         if (bytes === "fetching") throw new Error("The bundle has not arrived from the other members yet.");
         return given({ bytes });
       },
-      tool: (params) => runTool(params, { node: this.#node, entitlements: this.#entitlements }),
+      tool: (params) => runTool(params, { node: this.#node, entitlements: this.entitlements }),
     };
   }
 }

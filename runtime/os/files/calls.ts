@@ -175,7 +175,8 @@ const calls = {
   rename: (from: string, to: string) => fs.rename(from, to),
   chmod: (path: string, mode: number) => fs.chmod(path, mode),
   chown: (path: string, uid: number, gid: number) => fs.chown(path, uid, gid),
-  flush: (path: string) => withFile(path, constants.O_RDONLY | constants.O_NONBLOCK, (file) => file.sync()),
+  flush: (path: string, flags = 0) =>
+    withFile(path, constants.O_RDONLY | constants.O_NONBLOCK | flags, (file) => file.sync()),
   describe,
   list,
   create,

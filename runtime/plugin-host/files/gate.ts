@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { isNodeParameter, withdrawnIn } from "../../model/files/parameters.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { StartRecords } from "../../services/start-records/records.ts";
+import type { DaemonOutput } from "../capabilities/daemons.ts";
+import type { PageRequest } from "../capabilities/output-reader.ts";
 import type { InstallerDeps } from "./installer.ts";
 import type { ResourceFiles } from "./resource-files.ts";
 
@@ -26,6 +28,22 @@ export class FilesGate {
   /** Undefined for a call without files and credentials. */
   for({ parameters, meta }: Pick<AgentCall, "parameters" | "meta">): Promise<ResourceFiles> | undefined {
     return Object.keys(parameters).some(isNodeParameter) || withdrawnIn(meta).length > 0 ? this.#load() : undefined;
+  }
+
+  /** The output of services without the words of their private files. */
+  redacted(output: DaemonOutput): DaemonOutput {
+    const extend = async (instance: string, request: PageRequest): Promise<PageRequest> => {
+      const parameters = request.parameters();
+      const files = await (this.for({ parameters, meta: {} }) ?? this.#files);
+      const redact = await files?.redactor(instance, parameters);
+      return redact === undefined ? request : { ...request, redact: (text) => redact(request.redact(text)) };
+    };
+    return {
+      read: async (id, request) => await output.read(id, await extend(id, request)),
+      readAgentLines: async (id, request) => await output.readAgentLines(id, await extend(id, request)),
+      readJournal: async (id, unit, request) => await output.readJournal(id, unit, await extend(id, request)),
+      numberedInstances: (resource) => output.numberedInstances(resource),
+    };
   }
 
   #load(): Promise<ResourceFiles> {

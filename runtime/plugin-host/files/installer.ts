@@ -4,21 +4,15 @@
 import { baseId } from "../../model/cib/resources.ts";
 import { bytesOf, isUnitFile, type OwnedFile, parameterOf } from "../../model/files/parameters.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
-import { BLOT } from "../../model/secrets.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
-import { resultWithin, unlessAborted } from "../../os/deadline.ts";
+import { unlessAborted } from "../../os/deadline.ts";
 import { findGroups, findUser } from "../../os/system-names.ts";
 import type { NodeAccess } from "../types.ts";
 import { Ledger, type WrittenFile } from "./ledger.ts";
-import { fingerprintOf, Replacement, type StagedFile } from "./replacement.ts";
+import { PrivateWords } from "./private-words.ts";
+import { fingerprintOf, type Readings, Replacement, type StagedFile } from "./replacement.ts";
 import { reloadSystemd } from "./systemd.ts";
-
-/** Shorter ones would occur in any message. */
-const WORD = /[^\s"'`=:;,()<>[\]{}]{6,}/g;
-
-/** The result of an operation, even of a stop, waits for this. A remote node has to ask its owner. */
-const REDACTION_TIMEOUT_MS = 1_000;
 
 export interface InstallerDeps extends Pick<NodeAccess, "onEvent" | "readContents"> {
   readonly stateDirectory: string;
@@ -32,6 +26,8 @@ export interface Order {
   readonly withdrawn?: readonly string[];
   /** Leaves an edit by hand in place, unless the configured file has changed since. */
   readonly sparesEdits?: boolean;
+  /** The files will not stay, so they need not reach the disk. */
+  readonly isTrial?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -71,15 +67,18 @@ async function idsOf(owner: string): Promise<Ids> {
 }
 
 export class Installer {
+  readonly words: PrivateWords;
   readonly #deps: InstallerDeps;
   readonly #ledger: Ledger;
   readonly #inTurn = concurrencyLimit(1);
+  readonly #readings: Readings = new Map();
   #isLoaded = false;
   /** The paths of the replacements that are under way. */
   readonly #active = new Set<string>();
 
   constructor(deps: InstallerDeps) {
     this.#deps = deps;
+    this.words = new PrivateWords(deps.readContents);
     this.#ledger = new Ledger(deps.ledgerFile);
   }
 
@@ -102,21 +101,6 @@ export class Installer {
     return known.filter(({ isUntouched }) => !isUntouched).map(({ file }) => file.path);
   }
 
-  /** Removes the words of the private files from a message of their service. */
-  async redact(text: string, { resource, files }: Pick<Order, "resource" | "files">): Promise<string> {
-    const hidden = files.filter(({ isPrivate }) => isPrivate);
-    const reading = hidden.length === 0 ? undefined : this.#deps.readContents?.(hidden, resource).catch(() => []);
-    const contents = reading === undefined ? [] : await resultWithin(REDACTION_TIMEOUT_MS, reading);
-    if (contents === undefined) return `Its message may quote a private file. See "systole resource logs".`;
-
-    const wordsOf = (file: OwnedFile, content: Uint8Array | undefined) =>
-      Buffer.from(bytesOf(file, content ?? new Uint8Array()))
-        .toString()
-        .match(WORD) ?? [];
-    const words = new Set(hidden.flatMap((file, at) => wordsOf(file, contents[at])));
-    return text.replace(WORD, (word) => (words.has(word) ? BLOT : word));
-  }
-
   /**
    * Replaces the files, and calls `use`. They stay if `keeps` accepts its result. Otherwise, and after any error, the
    * disk is as it was. The caller runs one such call for a resource at a time.
@@ -130,6 +114,7 @@ export class Installer {
       try {
         await this.#withdraw(disk, order);
         await this.#prepare(disk, order, prepared);
+        if (order.isTrial !== true) await disk.flush(staged);
         if (staged.length > 0) await this.#swap(disk, staged);
         // Also for a file that a person has put in place already.
         if (prepared.written.some(({ path }) => isUnitFile(path))) await reloadSystemd();
@@ -149,7 +134,7 @@ export class Installer {
   }
 
   async #withDisk<Result>(work: (disk: Replacement) => Promise<Result>): Promise<Result> {
-    const disk = new Replacement((path) => isAnyWithin([path], [this.#deps.stateDirectory]));
+    const disk = new Replacement((path) => isAnyWithin([path], [this.#deps.stateDirectory]), this.#readings);
     return await work(disk).finally(() => disk.close());
   }
 
@@ -191,6 +176,7 @@ export class Installer {
       const { path, owner } = file;
       const content = contents[at];
       if (content === undefined) throw new Error(`The content of ${path} has not arrived on this node.`);
+      this.words.remember(resource, file, content);
 
       const ids = owners.get(owner) ?? (await idsOf(owner));
       owners.set(owner, ids);

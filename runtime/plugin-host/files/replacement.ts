@@ -1,12 +1,14 @@
 // Replaces several files together, and can take that back. Each file is replaced atomically. What was there stays
 // beside it under a hidden name, until the replacement is made final or undone.
 //
-// The steps are `stage`, `swap`, and then `finish` or `undo`. A caller that records the staged files before the swap
+// The steps are `stage`, `flush`, `swap`, and then `finish` or `undo`. A caller that records the staged files before the swap
 // can undo it after a crash too.
 
 import { createHash } from "node:crypto";
+import { constants } from "node:fs";
 import { basename, dirname } from "node:path";
 import { MAX_FILE_BYTES } from "../../model/files/parameters.ts";
+import { epochMs } from "../../os/clock.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { ifMissing } from "../capabilities/files/paths.ts";
@@ -35,6 +37,12 @@ interface Names {
   readonly hidden: (suffix: string) => string;
 }
 
+/** The last fingerprint of each path. It holds while the file keeps its inode and the time of its last change. */
+export type Readings = Map<string, { readonly stamp: string; readonly fingerprint: string }>;
+
+/** Two changes within this time may give a file the same time of change. */
+const CLOCK_STEP_MS = 2_000;
+
 /** Equal for files with the same bytes, mode and owner. */
 export function fingerprintOf({ bytes, mode, uid, gid }: Omit<NewFile, "path">): string {
   return `${createHash("sha256").update(bytes).digest("hex")} ${mode.toString(8)} ${uid}:${gid}`;
@@ -43,23 +51,32 @@ export function fingerprintOf({ bytes, mode, uid, gid }: Omit<NewFile, "path">):
 export class Replacement {
   readonly #directories = new HeldDirectories();
   readonly #isForbidden: (realPath: string) => boolean;
+  readonly #readings: Readings;
 
-  constructor(isForbidden: (realPath: string) => boolean = () => false) {
+  constructor(isForbidden: (realPath: string) => boolean, readings: Readings) {
+    this.#readings = readings;
     this.#isForbidden = isForbidden;
   }
 
   /** The fingerprint of what is at the path, or its type if it is no regular file. Undefined if nothing is there. */
   inspect(path: string): Promise<string | undefined> {
     return this.#at(path, false, async ({ file }) => {
-      const { type } = (await fileCall("lstat", file).catch(ifMissing)) ?? {};
-      if (type !== "file") return type;
+      const found = await fileCall("describe", file).catch(ifMissing);
+      if (found?.type !== "file") return found?.type;
 
+      const stamp = `${found.identity} ${found.details.ctimeNs}`;
+      const known = this.#readings.get(path);
+      if (known?.stamp === stamp) return known.fingerprint;
+
+      const isAtRest = epochMs() - Number(found.details.ctimeNs) / 1e6 > CLOCK_STEP_MS;
       const { facts, bytes } = await fileCall("readHead", file, MAX_FILE_BYTES + 1);
-      return fingerprintOf({ ...facts, bytes });
+      const fingerprint = fingerprintOf({ ...facts, bytes });
+      if (isAtRest) this.#readings.set(path, { stamp, fingerprint });
+      return fingerprint;
     });
   }
 
-  /** Writes the file to the disk under a temporary name. Missing directories are created. */
+  /** Writes the file under a temporary name. Missing directories are created. */
   async stage({ path, bytes, mode, uid, gid }: NewFile): Promise<StagedFile> {
     const existed = await this.#at(path, true, async ({ file, next, former }) => {
       const facts = await fileCall("lstat", file).catch(ifMissing);
@@ -68,10 +85,15 @@ export class Replacement {
 
       for (const leftover of [next, former]) await fileCall("removeFile", leftover);
       await fileCall("create", next, bytes, mode, { owner: { uid, gid } });
-      await fileCall("flush", next);
       return facts !== undefined;
     });
     return { path, existed: existed === true };
+  }
+
+  /** Writes the staged files to the disk. For many files, that is much faster afterwards than between them. */
+  async flush(files: readonly StagedFile[]): Promise<void> {
+    for (const { path } of files)
+      await this.#at(path, false, ({ next }) => fileCall("flush", next, constants.O_NOFOLLOW));
   }
 
   async swap(files: readonly StagedFile[]): Promise<void> {

@@ -85,13 +85,18 @@ export class ResourceFiles {
     return this.#installer.recover();
   }
 
+  /** Removes the words of the instance's private files from a text. */
+  redactor(instance: string, parameters: Parameters): Promise<(text: string) => string> {
+    return this.#installer.words.redactor(instance, filesIn(parameters));
+  }
+
   /** Runs an invocation with what it needs on the disk. `resolved`: its node parameters, with their secrets. */
   async invoke(invocation: Invocation, resolved: Parameters, signal: AbortSignal, run: Run): Promise<Attempt> {
     const { call } = invocation;
     const attempt = await withRestartFiles(await this.#invoke(invocation, resolved, signal, run), call, signal);
     const { outcome } = attempt;
     if (!outcome.reason) return attempt;
-    const reason = await this.#installer.redact(outcome.reason, orderOf(call, signal));
+    const reason = (await this.redactor(call.resource.id, call.parameters))(outcome.reason);
     return { ...attempt, outcome: { ...outcome, reason } };
   }
 
@@ -125,7 +130,7 @@ export class ResourceFiles {
     const edited = await this.#inTurn(id, closing, update).catch(notWritten);
     if (!Array.isArray(edited)) return edited;
     const { result, ...found } = await check(call, closing);
-    const redacted = (text: string) => this.#installer.redact(text, orderOf(call, closing));
+    const redacted = async (text: string) => (await this.redactor(id, call.parameters))(text);
     const isRefused = result !== "ready" && "notReady" in result;
     const finding = { ...found, result: isRefused ? { ...result, notReady: await redacted(result.notReady) } : result };
     return edited.length === 0 ? finding : { ...finding, editedFiles: edited.slice(0, MAX_EDITED) };
@@ -137,7 +142,7 @@ export class ResourceFiles {
     const trials = this.#trials.get(id) ?? createController(closing);
     this.#trials.set(id, trials);
 
-    const order = { resource: id, files: filesIn(call.parameters) };
+    const order = { resource: id, files: filesIn(call.parameters), isTrial: true };
     const attempt = (signal: AbortSignal) =>
       this.#installer.install(
         { ...order, signal },

@@ -36,6 +36,7 @@ export class GuestChild {
   readonly pid: number | undefined;
   readonly #child: SpawnedProcess;
   readonly #listener: ChildListener;
+  readonly #lineLimitBytes: number;
   #pieces: Buffer[] = [];
   #piecesBytes = 0;
   #stderr = Buffer.alloc(0);
@@ -49,6 +50,7 @@ export class GuestChild {
 
   constructor(program: GuestProgram, directory: string, listener: ChildListener) {
     this.#listener = listener;
+    this.#lineLimitBytes = program.lineLimitBytes ?? LINE_LIMIT_BYTES;
     const { env, user } = program;
     const [file, ...args] = program.command;
     const executable = program.executable === undefined ? undefined : openSync(program.executable, "r");
@@ -166,8 +168,8 @@ export class GuestChild {
       const end = rest.indexOf(NEWLINE);
       const piece = end < 0 ? rest : rest.subarray(0, end);
       this.#piecesBytes += piece.length;
-      if (this.#piecesBytes > LINE_LIMIT_BYTES) {
-        this.kill(`sent a line of more than ${LINE_LIMIT_BYTES} bytes`);
+      if (this.#piecesBytes > this.#lineLimitBytes) {
+        this.kill(`sent a line of more than ${this.#lineLimitBytes} bytes`);
         return;
       }
       if (end < 0) {

@@ -8,8 +8,11 @@ import { isRecord } from "../../kernel/objects.ts";
 import { type Confinement, findDeno, guestProgram, NOBODY } from "./program.ts";
 import { GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
+import { LINE_LIMIT_BYTES } from "./wire.ts";
 
 const MEMORY_LIMIT_MIB = 256;
+/** The copies that loading makes of a source and of its result. */
+const MEMORY_PER_SOURCE = 24;
 /**
  * The limit for loading, without the time spent waiting for a CPU (own-time.ts). Unlike a plugin, the module does all
  * its work while it loads, which takes seconds for the largest cluster.
@@ -53,16 +56,24 @@ async function load(
   { name, source, kind, log }: LoadOnceOptions,
   directory: string,
 ): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
+  // The limits grow with the source, which may contain the contents of files.
+  const sourceMiB = Math.floor(source.length / 2 ** 20);
+  const heapMiB = MEMORY_LIMIT_MIB + MEMORY_PER_SOURCE * sourceMiB;
+  const lineLimitBytes = LINE_LIMIT_BYTES + 2 * source.length;
+
   // `wall`: with bubblewrap, where that works.
-  const limits = { uid: NOBODY, gid: NOBODY, heapMiB: MEMORY_LIMIT_MIB, wall: true };
-  const program = await guestProgram(findDeno(), limits);
+  const limits = { uid: NOBODY, gid: NOBODY, heapMiB, wall: true };
+  const program = { ...(await guestProgram(findDeno(), limits)), lineLimitBytes };
   const session = new GuestSession(program, directory, {
     log: (_level, text) => log(text),
     ended: () => watch?.stop(),
   });
-  const watch = watchGuest(session, MEMORY_LIMIT_MIB, () => true);
+  const watch = watchGuest(session, heapMiB, () => true);
   try {
-    const response = await session.load({ name, source, kinds: [kind], apis: [1] }, LOAD_LIMIT_MS);
+    const response = await session.load(
+      { name, source, kinds: [kind], apis: [1], lineLimitBytes },
+      LOAD_LIMIT_MS + 1_000 * sourceMiB,
+    );
     const summary = isRecord(response) ? response["summary"] : undefined;
     return { spec: isRecord(summary) ? summary["spec"] : undefined, held: program.confinement };
   } finally {

@@ -37,6 +37,8 @@ export interface GuestProgram {
   readonly command: readonly [string, ...string[]];
   /** Default: this process's user. */
   readonly user?: GuestUser;
+  /** Default: `LINE_LIMIT_BYTES`. */
+  readonly lineLimitBytes?: number;
   /** It runs as root, because privileges cannot be dropped. */
   readonly isRoot?: boolean;
   readonly env: Readonly<Record<string, string>>;

@@ -43,6 +43,8 @@ export interface LoadRequest {
   /** Kinds and API versions that the host supports. The guest reads no other specification. */
   readonly kinds: readonly string[];
   readonly apis: readonly number[];
+  /** As in the guest's program. */
+  readonly lineLimitBytes?: number;
 }
 
 export interface LoadResponse {

@@ -9,11 +9,11 @@ const base64 = Type.String({ maxLength: 4 * Math.ceil(MAX_CONTENT_BYTES / 3), pa
 
 export const FILE_METHODS = {
   /**
-   * Stores the content of a file on this node, in base64. A change of the configuration can then name its SHA-256. A
+   * Stores the contents of files on the members, in base64. A change of the configuration can then name their SHA-256. A
    * private content begins with 32 random bytes, which are not part of the file.
    */
   "file-store": {
-    params: closed({ content: base64 }),
+    params: closed({ contents: Type.Array(base64) }),
     result: closed({}),
     access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
   },

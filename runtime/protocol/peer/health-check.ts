@@ -39,7 +39,7 @@ export type ReceivedResult = Infer<typeof machineResultSchema>;
 export type MachineResult = ReceivedResult & { readonly code: MachineCode };
 
 const name = Type.String({ maxLength: 256 });
-export const unitRequest = { unit: name, resource: name };
+export const unitRequest = { unit: name, resource: name, listsRestartFiles: Type.Optional(Type.Boolean()) };
 /** The timeouts are the longest finite ones of the unit and its parts. */
 export const unitInspectionSchema = closed({
   findings: Type.Array(machineResultSchema, { maxItems: 1_024 }),
@@ -48,6 +48,8 @@ export const unitInspectionSchema = closed({
   pulledBy: Type.Array(name),
   startTimeoutMs: Type.Optional(Type.Number()),
   stopTimeoutMs: Type.Optional(Type.Number()),
+  /** With `listsRestartFiles`: the parameters of the files that a reload would not apply. */
+  restartFiles: Type.Optional(Type.Array(Type.String())),
 });
 export type UnitInspection = Infer<typeof unitInspectionSchema>;
 

@@ -17,7 +17,7 @@ import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
-import { contentSchema, digestSchema, TRIAL_TIMEOUT_MS } from "./files.ts";
+import { contentSchema, digestSchema, MAX_CONTENT_BYTES, TRIAL_TIMEOUT_MS } from "./files.ts";
 import { machineResultSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
@@ -85,16 +85,16 @@ const METHODS = {
   stage: { params: { secret: secretSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
   /** Fetches some of these contents of files. */
   contents: {
-    params: { digests },
-    result: { contents: Type.Array(contentSchema) },
+    params: { digests, offset: Type.Integer({ minimum: 0, maximum: MAX_CONTENT_BYTES }) },
+    result: { pieces: Type.Array(closed({ bytes: contentSchema, isLast: Type.Boolean() }), { minItems: 1 }) },
     timeoutMs: 5_000,
     isDiagnostic: true,
   },
   /** Stores these contents before a change names them. The peer fetches them from the caller. */
   stageFiles: { params: { digests }, result: { problem: Type.Optional(text) }, timeoutMs: 45_000 },
-  /** Runs a resource's check on new files, and puts the former ones back. */
+  /** Runs a resource's check on new files, and puts the former ones back: here, or on a node that this one owns. */
   tryFiles: {
-    params: { ...preflightRequest, isRunning: Type.Boolean() },
+    params: { ...preflightRequest, isRunning: Type.Boolean(), remoteNode: Type.Optional(text) },
     result: preflightResponse,
     timeoutMs: TRIAL_TIMEOUT_MS,
   },

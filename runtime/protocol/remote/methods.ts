@@ -27,7 +27,7 @@ const MAX_TOOL_WORDS = 256;
 const preflightParams = {
   ...preflightRequest,
   isRunning: Type.Optional(Type.Boolean()),
-  files: Type.Optional(Type.Literal("round")),
+  files: Type.Optional(Type.Enum(["round", "trial"])),
 };
 const lack = {
   cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "name", "local"])),

@@ -202,18 +202,30 @@ export function discoverableOn(cib: Element, node: string, moment: Moment): (res
  * nothing that runs in a container.
  */
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
-  const configuration = configurationAt(cib, moment);
+  const targetOf = targetReader(cib, node, moment);
+  const targets = new Map<string, Target>();
+  for (const [id, resource] of primitivesById(configurationAt(cib, moment))) {
+    const target = isDisabled(resource) ? undefined : targetOf(resource);
+    if (target !== undefined) targets.set(id, target);
+  }
+  return targets;
+}
+
+/** One target, even if it is disabled. */
+export function targetOn(cib: Element, id: string, node: string, moment: Moment): Target | undefined {
+  const resource = primitivesById(configurationAt(cib, moment)).get(id);
+  return resource && targetReader(cib, node, moment)(resource);
+}
+
+function targetReader(cib: Element, node: string, moment: Moment) {
   const isAllowed = allowedOn(cib, node, moment, "current");
   const isPaused = pausedOn(cib, node, moment);
 
-  const targets = new Map<string, Target>();
-  for (const [id, resource] of primitivesById(configuration)) {
-    if (!isService(resource) || isDisabled(resource) || !isAllowed(resource)) continue;
-    if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
-
-    targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused: isPaused(resource) });
-  }
-  return targets;
+  return (resource: ConfiguredResource): Target | undefined => {
+    const isContent = resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined;
+    if (!isService(resource) || !isAllowed(resource) || isContent) return undefined;
+    return { ...definitionOn(cib, resource, node, moment), isPaused: isPaused(resource) };
+  };
 }
 
 /** Reads a history without its configuration: every role is told apart, and no failure expires. */

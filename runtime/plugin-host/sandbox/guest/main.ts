@@ -73,11 +73,13 @@ function createModule(code: string, comments: string): { readonly address: strin
   return { address: `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`, script };
 }
 
+let lineLimitBytes = LINE_LIMIT_BYTES;
+
 function send(message: Readonly<Record<string, unknown>>, when: "now" | "soon" = "now"): void {
   const line = JSON.stringify({ jsonrpc: "2.0", ...message });
   // A UTF-16 code unit takes at most 3 bytes in UTF-8, so most lines need not be encoded to be measured.
-  if (line.length * 3 > LINE_LIMIT_BYTES && new TextEncoder().encode(line).length >= LINE_LIMIT_BYTES) {
-    throw new AgentError("generic", `A message to the host may have at most ${LINE_LIMIT_BYTES} bytes.`);
+  if (line.length * 3 > lineLimitBytes && new TextEncoder().encode(line).length >= lineLimitBytes) {
+    throw new AgentError("generic", `A message to the host may have at most ${lineLimitBytes} bytes.`);
   }
   if (when === "now") pipe.write(line);
   else pipe.writeSoon(line);
@@ -146,6 +148,7 @@ async function sha512(text: string): Promise<string> {
 }
 
 async function load(id: number, request: LoadRequest): Promise<void> {
+  lineLimitBytes = request.lineLimitBytes ?? lineLimitBytes;
   try {
     const digest = await sha512(request.source);
     const { code, map } = splitMap(request.source);

@@ -162,12 +162,26 @@ test("a withdrawn first version gives way to what was there, unless a person has
 test("a message loses the words of private files, and does not wait for a content that hangs", async (t) => {
   const { open, filesOf } = makeNode(t);
   const [key, conf] = filesOf({ key: `${"s".repeat(SALT_BYTES)}password=hunter22;`, conf: "listen" });
-  const order = { resource: "web", files: [{ ...key, isPrivate: true }, conf] };
-  assert.match(await open().redact('bad "hunter22" after listen', order), /^bad "\W+" after listen$/);
+  const files = [{ ...key, isPrivate: true }, conf];
+  assert.match((await open().words.redactor("web", files))('bad "hunter22" after listen'), /^bad "\W+" after listen$/);
 
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const hanging = new Installer({ ledgerFile: "", readContents: () => new Promise(() => undefined) });
-  const message = hanging.redact("bad hunter22", order);
+  const redactor = hanging.words.redactor("web", files);
   t.mock.timers.tick(1_000);
-  assert.doesNotMatch(await message, /hunter22/);
+  assert.doesNotMatch((await redactor)("bad hunter22"), /hunter22/);
+});
+
+test("an edit by hand is noticed, even if it keeps the file's size and time of modification", async (t) => {
+  const { etc, open, filesOf, install } = makeNode(t);
+  await install({ a: "1" });
+  const [installer, files, path] = [open(), filesOf({ a: "1" }), join(etc, "a")];
+  fs.utimesSync(path, 1, 1);
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() + 60_000 });
+  assert.deepEqual(await installer.edited(files), []);
+
+  const { ctimeMs } = fs.statSync(path);
+  while (fs.statSync(path).ctimeMs === ctimeMs) fs.writeFileSync(path, "2");
+  fs.utimesSync(path, 1, 1);
+  assert.deepEqual(await installer.edited(files), [path]);
 });

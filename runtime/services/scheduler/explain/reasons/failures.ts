@@ -3,7 +3,7 @@
 import { given } from "../../../../kernel/objects.ts";
 import { OCF, ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
-import { isNodeParameter } from "../../../../model/files/parameters.ts";
+import { isFileParameter, isNodeParameter } from "../../../../model/files/parameters.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
 import { isCancelledStart, STATUS } from "../../../../model/history/entries.ts";
 import { oneLine } from "../../../../model/one-line.ts";
@@ -86,7 +86,8 @@ export function changeReason({ definitions }: Cluster, { primitive }: Instance, 
   const parameters = [...filterForDigest(parametersOf(definitions, primitive, fact.node))];
   const digestWithout = (name: string) =>
     definitions.options.md5Hex(digestText(new Map(parameters.filter(([other]) => other !== name))));
-  const added = parameters.find(([name]) => digestWithout(name) === recorded)?.[0];
+  // A resource may have hundreds of files, and each test covers them all.
+  const added = parameters.find(([name]) => !isFileParameter(name) && digestWithout(name) === recorded)?.[0];
   if (added !== undefined) return { ...about, text: `its parameter ${added} was added since it was started` };
 
   const listed = fact.changed === "restart" ? [...new Set(attributes?.["op-force-restart"]?.match(/\S+/g))] : [];
