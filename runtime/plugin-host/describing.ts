@@ -11,3 +11,4 @@ export { InstalledFenceAgents } from "./classes/installed-fence-agents.ts";
 export { OcfAgents } from "./classes/installed-ocf-agents.ts";
 export { SYSTEM_PATHS } from "./classes/service-common.ts";
 export { openCorosync } from "./corosync/client.ts";
+export { unreloadableFiles } from "./files/systemd.ts";

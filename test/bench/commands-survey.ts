@@ -66,6 +66,10 @@ resource restart extra
 resource move extra
 resource clear extra
 resource cleanup extra
+constraint add extra never-on nodes where "#uname" ne n1
+file set extra $PWD/owned.conf=/dev/null
+file list
+file get extra $PWD/owned.conf
 constraint add extra with app0
 resource delete extra
 tag add shops shop0

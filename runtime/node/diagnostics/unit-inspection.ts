@@ -7,7 +7,7 @@ import { type ShownUnit, unitProperty } from "../../../sdk/systemd/properties.ts
 import { given } from "../../kernel/objects.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { runTool } from "../../os/programs/run.ts";
-import { unreloadableFiles } from "../../plugin-host/files/systemd.ts";
+import { unreloadableFiles } from "../../plugin-host/describing.ts";
 import type { UnitInspection } from "../../protocol/peer/health-check.ts";
 import type { RpcParams } from "../../protocol/peer/rpc.ts";
 import { familyFindings, familyOf, relationsOf, UNIT_NAME, unitReader } from "./unit-starters.ts";
