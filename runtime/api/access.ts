@@ -27,6 +27,8 @@ export interface Caller {
   readonly seesOutput?: boolean;
   /** Such an administrator also gets command lines and environments, unless ACLs withhold secrets. */
   readonly seesCommandLines?: boolean;
+  /** Whether the client has closed its end of the connection. */
+  readonly isGone?: () => boolean;
 }
 
 /** The user of this process. */

@@ -91,7 +91,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
 
   const handlers: ApiHandlers = withAdmission(host, {
     ...readHandlers(deps),
-    ...operatorHandlers(host, config.self.name, check, (change, force) => fileRefusal(deps, change, force)),
+    ...operatorHandlers(host, config.self.name, check, (...request) => fileRefusal(deps, ...request)),
     ...pluginHandlers(deps),
     ...secretHandlers(deps),
     ...fileHandlers(deps),
@@ -177,7 +177,7 @@ function hasOlderNodes({ host }: NodeApiDeps): boolean {
 }
 
 /** Only a change that touches files or credentials loads their admission. */
-async function fileRefusal(deps: NodeApiDeps, { id, edits }: ChangeRequest, force: boolean) {
+async function fileRefusal(deps: NodeApiDeps, { id, edits }: ChangeRequest, force: boolean, { isGone }: Caller) {
   const { cib, stored } = deps.host;
   if (!edits.some(mayAffectAgents)) return undefined;
 
@@ -186,7 +186,11 @@ async function fileRefusal(deps: NodeApiDeps, { id, edits }: ChangeRequest, forc
   if (edited?.ok !== true || !hasNodeParameters(edited.cib)) return undefined;
 
   const { refuseFiles } = await import("./files/admission.ts");
-  return await refuseFiles(deps, { before: cib, after: edited.cib }, { force, hasOlderNodes: hasOlderNodes(deps) });
+  return await refuseFiles(
+    deps,
+    { before: cib, after: edited.cib },
+    { force, hasOlderNodes: hasOlderNodes(deps), isGone },
+  );
 }
 
 function pluginHandlers(deps: NodeApiDeps) {

@@ -9,23 +9,25 @@ import type { NodeHost } from "../node/node-host.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { UntimedEvent } from "../services/node-events.ts";
+import type { Caller } from "./access.ts";
 import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
-type FileCheck = (change: ChangeRequest, force: boolean) => Promise<ChangeOutcome | undefined>;
+type FileCheck = (change: ChangeRequest, force: boolean, caller: Caller) => Promise<ChangeOutcome | undefined>;
 
 /** `node` is this node's name. */
 export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, checkFiles: FileCheck) {
   return {
-    "cib-change": async ({ change, force }, { user }) => {
+    "cib-change": async ({ change, force }, caller) => {
       const refuseIfStopping = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
       refuseIfStopping();
-      const refusal = (force ? undefined : await check.refusal(change)) ?? (await checkFiles(change, force === true));
+      const refusal =
+        (force ? undefined : await check.refusal(change)) ?? (await checkFiles(change, force === true, caller));
       if (refusal !== undefined) return refusal;
 
       // The check may have taken seconds.
       refuseIfStopping();
-      const who = recordedWho(change.who, user);
+      const who = recordedWho(change.who, caller.user);
       const outcome = await host.change({ ...change, who });
       // A confirmation is an edit without effect, which a command sends when it has found nothing to change.
       if (outcome.outcome === "done" && !isConfirmation(change.edits))

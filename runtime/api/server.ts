@@ -444,8 +444,9 @@ class Client implements EventListener, SlotHolder {
   }
 
   #handle<Method extends HandledMethod>(method: Method, params: unknown, caller: Caller): unknown {
+    const isGone = () => this.#isClosing || this.#ended;
     const call: Call = (name, checked, isRedacted) =>
-      this.#options.handlers[name](checked, isRedacted ? withoutSecrets(caller) : caller);
+      this.#options.handlers[name](checked, { ...(isRedacted ? withoutSecrets(caller) : caller), isGone });
     return this.#acls.call(caller, method, validateParams(method, params), call);
   }
 

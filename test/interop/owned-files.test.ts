@@ -60,6 +60,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     assert.deepEqual([await master(), await sh(`stat -c %a ${KEY}`)], [pid, "600"]);
     await sh(`systole file get web ${KEY} | cmp - k`);
     assert.doesNotMatch(await sh("systole config export; systole cib query; systole cib history"), /PRIVATE KEY/);
+    assert.match(await sh("setpriv --reuid=65534 --regid=65534 --groups=systole systole file list"), /site\.key/);
   });
 
   await t.test("an undo brings both back", async () => {
@@ -93,6 +94,19 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     const isClean = async (node) => (await lab.attempt(node, "grep -r servr /etc/nginx/conf.d")).code === 1;
     for (const node of NODES) await eventually(() => isClean(node), `${node} has its old files`);
     assert.equal(await sh("cat /etc/nginx/conf.d/mine.conf; rm /etc/nginx/conf.d/mine.conf", "n2"), "# mine");
+    assert.deepEqual([await fetched(), await master()], ["one n1", pid]);
+  });
+
+  await t.test("a mistake that was made in place is taken back too, and kept beside the file", async () => {
+    const output = await fails(`echo 'servr {}' >>${SITE}; systole file set web ${SITE} --force`);
+    assert.doesNotMatch(output, /restarted/);
+    await sh(`! grep servr ${SITE} && grep servr /etc/nginx/conf.d/.site.conf.* && rm /etc/nginx/conf.d/.site.conf.*`);
+    assert.doesNotMatch(await sh("systole status"), /degraded on|differs/);
+  });
+
+  await t.test("a full disk fails the reload with its cause, and the service runs on", async () => {
+    await sh("mkdir /etc/full; mount -t tmpfs -o size=4k full /etc/full; ! cat /dev/zero >/etc/full/fill");
+    assert.match(await fails("systole file set web /etc/full/file=s"), /taken back.*ENOSPC/);
     assert.deepEqual([await fetched(), await master()], ["one n1", pid]);
   });
 

@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { contentDirectory, digestOf } from "../../runtime/node/files/store.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, dummy } from "../lab/cluster.ts";
 import { eraseMachine } from "../lab/lost-machine.ts";
@@ -129,4 +130,26 @@ test("large files reach the other members, and an export with them can be applie
   await cluster.sh(cluster.node("n1"), `systole resource stop app --wait; ${set}`);
   const plan = "systole config export >cluster.ts; systole config plan cluster.ts --json";
   assert.deepEqual(JSON.parse(await cluster.sh(cluster.node("n2"), `cd ${cluster.directory}; ${plan}`)).changes, []);
+});
+
+test("Ctrl-C while the files are checked ends the command, and nothing is changed", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  const { source } = filesIn(cluster);
+  await cluster.startAll();
+  await cluster.give(node, configuration(cluster, { resources: dummy("app") }));
+  await cluster.sh(node, "systole resource stop app --wait");
+
+  // The check reads the content, and a pipe in its place holds it there.
+  const stored = join(contentDirectory(join(node.directory, "state")), digestOf(Buffer.from("one")));
+  await cluster.sh(
+    node,
+    `systole file set app ${source("conf", "one")} ${OWNER}; systole file set app ${source("conf", "two")}`,
+  );
+  const undo = `systole cib undo $(systole cib history | grep -B1 'new version' | tail -2 | cut -d' ' -f1) --yes`;
+  const interrupted = `rm ${stored}; mkfifo ${stored}; set -m; ${undo} & exec 3>${stored}; kill -INT -- -$!; ! wait $!`;
+  await cluster.sh(node, `${interrupted}; rm ${stored}; printf one >${stored}; printf one >&3`);
+
+  await cluster.sh(node, `systole file set app ${source("other", "three")} ${OWNER}`);
+  assert.equal(await cluster.sh(node, `systole file get app ${join(cluster.directory, "etc", "conf")}`), "two");
 });

@@ -13,6 +13,7 @@ import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
+import { FILE_PREFIX } from "../../model/files/parameters.ts";
 import { cached, LocalData } from "../../model/records/preflight/local-data.ts";
 import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
@@ -182,11 +183,14 @@ export class Comparisons {
       isSymmetric: this.#workingNodes(resource).includes(node),
       mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
     });
+    // The cluster keeps its own files equal, and reports an edit by hand. A list may be older than their last change.
+    const isOwned = (code: string, path: string) =>
+      code !== "unreadable" && targets[0]?.parameters.has(FILE_PREFIX + path) === true;
     return {
       paths: here.entries.length + identities.count,
       differences: [
         ...identities.differences,
-        ...differences.filter(({ code }) => hidden === undefined || code !== "unused"),
+        ...differences.filter(({ code, path }) => (hidden === undefined || code !== "unused") && !isOwned(code, path)),
       ],
       limits,
     };

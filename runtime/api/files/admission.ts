@@ -36,6 +36,14 @@ export interface FileAdmissionDeps {
   readonly contents: Pick<FileReplica, "read" | "stageOn">;
 }
 
+interface AdmissionOptions {
+  /** Skips the trial. */
+  readonly force: boolean;
+  readonly hasOlderNodes: boolean;
+  /** The checks may take long, and an operator who interrupts them wants no change. */
+  readonly isGone: (() => boolean) | undefined;
+}
+
 interface Change {
   readonly before: Element;
   readonly after: Element;
@@ -49,8 +57,8 @@ interface Site extends Member {
   readonly isRunning: boolean;
 }
 
-/** An operator waits, and a second node is asked only if the first cannot tell. */
-const MAX_STANDBYS = 2;
+/** Of each kind, because an operator waits. A second node is asked only if the first cannot tell, or is lost. */
+const MAX_ASKED = 2;
 const VIEW_WAIT = { intervalMs: 20, timeoutMs: 10_000 };
 
 const refusal = (code: RefusalCode, reason: string): ChangeOutcome => ({
@@ -113,14 +121,14 @@ function placesOf(resource: string, members: readonly Member[], { before, after,
   });
 }
 
-/** Standbys first, and then one node that runs the service. Nothing is written in maintenance. */
-function sitesAmong(places: readonly Site[]): Site[] {
+/** The standbys, and then the nodes that run the service. Nothing is written in maintenance. */
+function sitesAmong(places: readonly Site[]): [standbys: Site[], running: Site[]] {
   const hasPrivateFile = ({ target }: Site) =>
     filesIn(Object.fromEntries(target.parameters)).some((file) => file.isPrivate);
   const sites = places.filter(({ target }) => !target.isPaused);
   // A remote node gets a private file only with the service.
   const standbys = sites.filter((site) => !site.isRunning && !(site.isRemote && hasPrivateFile(site)));
-  return [...standbys.slice(0, MAX_STANDBYS), ...sites.filter(({ isRunning }) => isRunning).slice(0, 1)];
+  return [standbys, sites.filter(({ isRunning }) => isRunning)];
 }
 
 /**
@@ -138,6 +146,7 @@ async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, momen
   const check = async (parameters: Iterable<[string, string]>) => {
     const call = { resource: identityOf(target), meta: startMeta(after, target.resource, name), isRunning };
     const request = { ...call, parameters: Object.fromEntries(parameters), ...(site.isRemote && { remoteNode: name }) };
+    await hasQuorum(deps);
     const trial = deps.host.rpc.call(site.id, "tryFiles", request);
     const finding = await whileMember(deps.host, site.id, trial);
     return finding && qualified(finding, absent);
@@ -155,25 +164,23 @@ async function tryOn(site: Site, deps: FileAdmissionDeps, { before, after, momen
 async function trialProblem(resource: string, deps: FileAdmissionDeps, change: Change): Promise<string | undefined> {
   const places = placesOf(resource, membersOf(deps), change);
   const sites = sitesAmong(places);
-  if (sites.length === 0 && places.some(({ isRunning }) => isRunning))
+  if (sites.flat().length === 0 && places.some(({ isRunning }) => isRunning))
     return `The new files of ${resource} cannot be checked in maintenance. End it first, or add --force.`;
 
-  for (const site of sites) {
-    const verdict = await tryOn(site, deps, change);
-    if (verdict === "accepted") return undefined;
-    if (verdict !== undefined) return `${resource} refuses the new files on ${site.name}: ${verdict.objection}`;
-  }
+  for (const candidates of sites)
+    for (const site of candidates.slice(0, MAX_ASKED)) {
+      const verdict = await tryOn(site, deps, change);
+      if (verdict === "accepted") return undefined;
+      if (verdict !== undefined) return `${resource} refuses the new files on ${site.name}: ${verdict.objection}`;
+    }
   return undefined;
 }
 
-/**
- * For a change whose result has files or credentials: the refusal, or undefined if it may go to the coordinator.
- * `force` skips the trial.
- */
+/** For a change whose result has files or credentials: the refusal, or undefined if it may go to the coordinator. */
 export async function refuseFiles(
   deps: FileAdmissionDeps,
   { before, after }: Omit<Change, "moment">,
-  { force, hasOlderNodes }: { readonly force: boolean; readonly hasOlderNodes: boolean },
+  { force, hasOlderNodes, isGone }: AdmissionOptions,
 ): Promise<ChangeOutcome | undefined> {
   // The coordinator applies the same rules, but a trial writes before it is asked.
   const broken = refusedFiles(after);
@@ -192,9 +199,9 @@ export async function refuseFiles(
   if (ofData !== undefined) return refusal("file-refused", ofData);
   const ofStorage = await storageProblem(deps, files);
   if (ofStorage !== undefined) return refusal("file-unstored", ofStorage);
-  if (!(await hasQuorum(deps))) return NO_QUORUM;
 
   const resources = force ? [] : [...new Set(files.map(({ resource }) => resource))];
   const objection = (await Promise.all(resources.map((id) => trialProblem(id, deps, change)))).find(Boolean);
-  return objection === undefined ? undefined : refusal("file-refused", objection);
+  if (objection !== undefined) return refusal("file-refused", objection);
+  return isGone?.() ? refusal("file-refused", "The connection was closed during the check of the files.") : undefined;
 }

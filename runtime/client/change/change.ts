@@ -329,7 +329,9 @@ export class Change {
       // always do so, or the commit could differ from what was checked.
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
       const send = draft.edits.length === 0 ? confirmUnchanged : commitChecked;
-      const outcome = await send(this.#session, draft, { ...options, force, tolerates });
+      // Not a copy of all options: to read a command's `signal` is to take over Ctrl-C.
+      const { reason, acceptLoss = false } = options;
+      const outcome = await send(this.#session, draft, { reason, acceptLoss, force, tolerates });
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
 
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";

@@ -13,7 +13,7 @@ import type { Check } from "../change/types.ts";
 import { queryCib, type Session } from "../session.ts";
 import { describeFiles, type FileInput, type NewFileDefaults, readContent } from "./contents.ts";
 
-const NOT_TAKEN_BACK = "The resource keeps its new files.";
+const NOT_TAKEN_BACK = "The new files stay in force, unless a service that was running fails with them.";
 
 /** The node checks this too, but a preview does not reach it. */
 const checkRules: Check = async (_, after) => {

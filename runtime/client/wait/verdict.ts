@@ -8,6 +8,7 @@ import { failedFences } from "../../advice/checks/nodes.ts";
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
+import { changedFiles } from "../../model/files/configured.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { formerFiles } from "../../model/records/former-files.ts";
 import { retryText } from "../../model/status/format.ts";
@@ -176,7 +177,7 @@ export class Verdict {
    */
   #reached(now: Snapshot): Result {
     const reloaded = this.#failures.all
-      .filter(({ operation }) => operation === "reload")
+      .filter(({ operation, keepsRunning }) => operation === "reload" && !keepsRunning)
       .map(({ resource }) => resource);
     const isRestarted = (id: string): boolean =>
       (reloaded.includes(id) || !hasWork(this.#after, id)) &&
@@ -230,7 +231,12 @@ export class Verdict {
     const fences = now
       .fencesSince(this.#before)
       .map(({ target, cause }) => `Warning: ${target} was fenced${cause === undefined ? "." : `: ${cause.text}`}`);
-    for (const text of [...failedFences(now.status), ...fences]) {
+    // An earlier change of files may be tried only now, as after maintenance.
+    const isTried = (id: string) => judged.includes(id) && formerFiles(this.#before.cib).has(id);
+    const takenBack = changedFiles(now.cib, this.#after.cib).flatMap(({ resource }) =>
+      isTried(resource) ? `Warning: the new files of ${resource} are taken back.` : [],
+    );
+    for (const text of [...failedFences(now.status), ...fences, ...takenBack]) {
       if (!this.#notified.has(text)) this.#notices.push(text);
       this.#notified.add(text);
     }

@@ -8,8 +8,9 @@ const NAME = /pass|community|secret|token|credential|key|kg$/i;
 const PER_RESOURCE =
   /^(?:master|fail-count|last-failure|systole-(?:report|refused|crashes|carrier)|replication)-([^#]+)/;
 
+/** The parameter of a file, such as `file:/etc/site.key`, holds no content. */
 export function isSecretName(name: string): boolean {
-  return NAME.test(name);
+  return NAME.test(name) && !name.startsWith("file:/");
 }
 
 /** The resource that a transient attribute would describe, by its name. */

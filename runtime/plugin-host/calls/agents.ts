@@ -211,7 +211,7 @@ export class AgentCalls {
     const attempt = await (files === undefined
       ? run({ ...invocation, begin })
       : (await files).invoke({ ...invocation, begin }, resolved.ofNode ?? {}, signal, run));
-    if (signal.aborted) return attempt;
+    if (signal.aborted || attempt.lacksFiles) return attempt;
 
     const { outcome } = attempt;
     const isError = outcome.outcome === "unknown" || (outcome.outcome === "error" && outcome.code !== "unimplemented");

@@ -193,13 +193,22 @@ export class ResourceFiles {
   async #reload(invocation: Invocation, signal: AbortSignal, run: Run): Promise<Attempt> {
     const { call } = invocation;
     const { id } = call.resource;
-    const changed = changedNodeParameters(this.#records.of(id)?.parameters ?? {}, call.parameters);
+    const record = this.#records.of(id);
+    const changed = changedNodeParameters(record?.parameters ?? {}, call.parameters);
     const order = orderOf(call, signal);
     const altersDisk = (name: string) =>
       isFileParameter(name) && (name in call.parameters || order.withdrawn.length > 0);
-    if (!changed.some(altersDisk)) return await run(invocation);
+    // After a failure, the disk may have an edit by hand, which the change and its take-back were to replace.
+    const followsFailure = record?.failedReload !== undefined && !(REQUESTED_RELOAD in call.meta);
+    if (!changed.some(altersDisk) && !followsFailure) return await run(invocation);
 
     const reread = { ...invocation, call: { ...call, meta: { ...call.meta, [REQUESTED_RELOAD]: "true" } } };
-    return await this.#exclusively(id, signal, () => this.#installer.install(order, () => run(reread), hasSucceeded));
+    let isWritten = false;
+    const use = (): Promise<Attempt> => {
+      isWritten = true;
+      return run(reread);
+    };
+    const attempt = await this.#exclusively(id, signal, () => this.#installer.install(order, use, hasSucceeded));
+    return isWritten ? attempt : { ...attempt, lacksFiles: true };
   }
 }

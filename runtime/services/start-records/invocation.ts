@@ -74,6 +74,8 @@ export interface Attempt {
   readonly isHarmless?: boolean;
   /** The agent could not be called. The outcome has the reason. */
   readonly obstacle?: Obstacle;
+  /** The files of a reload could not be written. That fails it, and is no obstacle. */
+  readonly lacksFiles?: true;
   /** The host has seen the service end. */
   readonly hasDied?: boolean;
   /**

@@ -81,7 +81,8 @@ export async function runSet(io: CliIo, flags: SetFlags, id: string, words: read
   const inputs: FileInput[] = [];
   const defaults = new Map<string, Pick<FileInput, "owner" | "mode">>();
   for (const word of words) {
-    const [, path, source] = (!existsSync(word) && /^([^=]+)=(.+)$/s.exec(word)) || [];
+    const [, path, named] = (!existsSync(word) && /^([^=]+)=(.+)$/s.exec(word)) || [];
+    const source = named === "-" ? "/dev/stdin" : named;
     const input = path && source ? { path, content: readSource(source) } : await inPlace(resolve(word), flags, names);
     if (path && source) defaults.set(path, await defaultsOf(path, source, flags, names));
     inputs.push({ ...input, ...given({ owner: flags.owner, mode: flags.mode, private: flags.private }) });
