@@ -1,6 +1,7 @@
 // Times changes of the files of nginx, on machines that each have their own /etc. Then it times the failover of another
 // resource from the eviction of its node to its start, on an idle cluster and during a large change.
 
+import { cpus } from "node:os";
 import { setTimeout as wait } from "node:timers/promises";
 import { eventually } from "../eventually.ts";
 import { Testbed } from "../lab/testbed.ts";
@@ -21,9 +22,21 @@ const HEAD_START_MS = 1_500;
 const print = (name: string, times: readonly number[]) =>
   process.stdout.write(`${name.padEnd(40)}${median(times).toFixed(0).padStart(8)} ms  (${times.map(Math.round)})\n`);
 
+/** The standbys write and check the files after the command has ended. */
+async function awaitIdle(): Promise<void> {
+  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
+  const isIdle = async () => {
+    const beforeMs = idleMs();
+    await wait(2_000);
+    return idleMs() - beforeMs > 600;
+  };
+  await eventually(isIdle, "the machine is idle");
+}
+
 /** Resolves with the command that sets new versions of so many files. */
 async function prepare(lab: Testbed, count: number, bytes: number): Promise<string> {
   const content = `head -c ${bytes * 0.72} /dev/urandom | base64 | sed 's/^/#/'`;
+  await awaitIdle();
   await lab.sh("n1", `mkdir -p /run/new; for at in $(seq ${count}); do ${content} >/run/new/$at; done`);
   return `systole file set web $(for at in $(seq ${count}); do echo /etc/nginx/conf.d/$at.conf=/run/new/$at; done)`;
 }
@@ -84,6 +97,7 @@ export async function benchFiles(options: readonly string[]): Promise<void> {
 
     const [idle, busy]: [number[], number[]] = [[], []];
     for (let run = 0; run < runs; run += 1) {
+      await awaitIdle();
       idle.push(await timeFailover(lab, nodes, undefined));
       busy.push(await timeFailover(lab, nodes, await prepare(lab, 4, 1_000_000)));
     }

@@ -142,10 +142,8 @@ test("Ctrl-C while the files are checked ends the command, and nothing is change
 
   // The check reads the content, and a pipe in its place holds it there.
   const stored = join(contentDirectory(join(node.directory, "state")), digestOf(Buffer.from("one")));
-  await cluster.sh(
-    node,
-    `systole file set app ${source("conf", "one")} ${OWNER}; systole file set app ${source("conf", "two")}`,
-  );
+  for (const text of ["one", "two"])
+    await cluster.sh(node, `systole file set app ${source("conf", text)} --mode 0644 ${OWNER}`);
   const undo = `systole cib undo $(systole cib history | grep -B1 'new version' | tail -2 | cut -d' ' -f1) --yes`;
   const interrupted = `rm ${stored}; mkfifo ${stored}; set -m; ${undo} & exec 3>${stored}; kill -INT -- -$!; ! wait $!`;
   await cluster.sh(node, `${interrupted}; rm ${stored}; printf one >${stored}; printf one >&3`);

@@ -11,6 +11,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { CONFIRMATION } from "../../model/cib/confirmation.ts";
+import { changedFiles } from "../../model/files/configured.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
@@ -22,6 +23,8 @@ import type { Draft } from "./types.ts";
 
 /** A new view may have to form before the cluster can decide. */
 const CHANGE_TIMEOUT_MS = 60_000;
+/** Before that, the members store new files, and up to four nodes check them twice. */
+const FILES_TIMEOUT_MS = 360_000;
 /**
  * How often a change is sent again after a stale refusal that only the writes of agents or of the cluster have caused.
  */
@@ -55,6 +58,8 @@ export async function commit(
   const text = reason === undefined ? draft.summary : `${reason} (${draft.summary})`;
   const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
 
+  const timeoutMs = changedFiles(draft.before, draft.after).length === 0 ? CHANGE_TIMEOUT_MS : FILES_TIMEOUT_MS;
+
   let { edits, version: base } = draft;
   for (let attempt = 1; ; attempt += 1) {
     const request = {
@@ -66,7 +71,7 @@ export async function commit(
       why,
       ...(acceptLoss === true && { acceptLoss }),
     };
-    const outcome = await send(session, { change: request, force });
+    const outcome = await send(session, { change: request, force }, timeoutMs);
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
 
     const next = await cibAfter(session, base);
@@ -119,9 +124,13 @@ async function cibAfter(session: Session, { adminEpoch, epoch }: CibVersion): Pr
 }
 
 /** Retries an unknown outcome under the same id, so the change is never applied twice. */
-async function send(session: Session, params: ApiParams<"cib-change">): Promise<ApiResult<"cib-change">> {
+async function send(
+  session: Session,
+  params: ApiParams<"cib-change">,
+  timeoutMs: number,
+): Promise<ApiResult<"cib-change">> {
   for (let attempt = 1; ; attempt += 1) {
-    const outcome = await session.call("cib-change", params, { timeoutMs: CHANGE_TIMEOUT_MS });
+    const outcome = await session.call("cib-change", params, { timeoutMs });
     if (attempt > 1 && outcome.outcome === "refused" && LOCAL_REFUSALS.has(outcome.code)) {
       return { outcome: "unknown", reason: `An earlier request has no answer yet, and now: ${outcome.reason}` };
     }

@@ -21,6 +21,7 @@ import { agentOf, baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../../model/dependencies.ts";
 import { isFileParameter, WITHDRAWN } from "../../../model/files/parameters.ts";
+import { formerFiles } from "../../../model/records/former-files.ts";
 import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import type { StrayScope } from "../../../model/records/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../../../model/records/preflight/suppliers.ts";
@@ -303,6 +304,12 @@ export class Preflights {
     this.#strayChecks.reconfigured();
 
     const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
+    // New files go to the standbys only when they have worked. Until then, the check waits as in maintenance.
+    for (const id of formerFiles(host.cib).keys()) {
+      const target = targets.get(id);
+      if (target !== undefined) targets.set(id, { ...target, isPaused: true });
+    }
+
     const entries = this.#entries;
     const records = new Map(safetyRecords(host.cib).map(({ name, pair }) => [name, pair.attributes["value"]]));
     this.#entries = new Map(
