@@ -83,6 +83,7 @@ export async function benchFiles(options: readonly string[]): Promise<void> {
     );
 
     process.stdout.write(`Node.js ${process.version}, ${nodes} nodes, medians of ${runs} runs\n`);
+    const sinceMs = Date.now();
     for (const [name, count, bytes] of CHANGES) {
       const times: number[] = [];
       for (let run = 0; run < runs; run += 1) {
@@ -93,7 +94,8 @@ export async function benchFiles(options: readonly string[]): Promise<void> {
       }
       print(name, times);
     }
-    process.stdout.write(`Evictions during these changes: ${(await eventTimes(lab, "departed")).length}\n`);
+    const evictions = (await eventTimes(lab, "departed")).filter((epochMs) => epochMs > sinceMs);
+    process.stdout.write(`Evictions during these changes: ${evictions.length}\n`);
 
     const [idle, busy]: [number[], number[]] = [[], []];
     for (let run = 0; run < runs; run += 1) {

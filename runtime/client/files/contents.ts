@@ -7,8 +7,8 @@ import { digestOf } from "../../node/files/store.ts";
 import { invalidData } from "../../os/errors.ts";
 import type { Session } from "../session.ts";
 
-/** The node may have to ask each member, or sync a busy disk. */
-const TIMEOUT = { timeoutMs: 60_000 };
+/** The node may have to ask each member, or wait until each has stored the contents. */
+const TIMEOUT = { timeoutMs: 180_000 };
 /** Each request ends within its timeout, also if 63 members fetch it. */
 const BATCH_CHARACTERS = 512 * 1024;
 /** The first line of a key in PEM, OpenSSH or OpenPGP format. */

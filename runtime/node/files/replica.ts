@@ -11,7 +11,7 @@ import { errorText, systemCode } from "../../os/errors.ts";
 import type { NodeHost } from "../node-host.ts";
 import { whileMember } from "../rpc/while-member.ts";
 import { type ContentStore, digestOf } from "./store.ts";
-import { fetchFrom, readPieces } from "./transfer.ts";
+import { fetchFrom, pacedReader } from "./transfer.ts";
 
 /** The pause before the next attempt to get a missing content. */
 const RETRY_MS = 10_000;
@@ -34,7 +34,7 @@ export class FileReplica {
   constructor(deps: FileReplicaDeps) {
     this.#deps = deps;
     const { rpc } = deps.host;
-    rpc.serve("contents", (request) => readPieces(deps.store, request));
+    rpc.serve("contents", pacedReader(deps.store, deps.timers));
     rpc.serve("stageFiles", async ({ digests }, from) => {
       const problem = await this.stage(digests, from);
       return problem === undefined ? {} : { problem };

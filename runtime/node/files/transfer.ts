@@ -1,14 +1,33 @@
 // Both ends of the transfer of contents between members. It goes in short pieces, each on request, so that the messages
 // of a failover wait behind at most one.
 
+import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
 import { DIGESTS_PER_REQUEST, PIECE_BYTES } from "../../protocol/peer/files.ts";
 import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
 import { type ContentStore, digestOf } from "./store.ts";
 
+/** What a member sends to all its peers together. More would delay the heartbeats of its network thread. */
+const BYTES_PER_MS = 500;
+
+/** Answers the requests for pieces one at a time, with a pause after each. */
+export function pacedReader(store: Pick<ContentStore, "readPiece">, timers: Pick<Timers, "after">) {
+  const inTurn = concurrencyLimit(1);
+  let pause: Promise<void> | undefined;
+  return (request: RpcParams<"contents">) =>
+    inTurn(async () => {
+      await pause;
+      const response = await readPieces(store, request);
+      const bytes = response.pieces.reduce((sum, piece) => sum + piece.bytes.length, 0);
+      pause = new Promise((resolve) => timers.after(bytes / BYTES_PER_MS, resolve));
+      return response;
+    });
+}
+
 /** One piece for each of the first digests. A content that is missing has an empty one. */
-export async function readPieces(
+async function readPieces(
   store: Pick<ContentStore, "readPiece">,
   { digests, offset }: RpcParams<"contents">,
 ): Promise<RpcResult<"contents">> {

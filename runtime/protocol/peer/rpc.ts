@@ -87,11 +87,11 @@ const METHODS = {
   contents: {
     params: { digests, offset: Type.Integer({ minimum: 0, maximum: MAX_CONTENT_BYTES }) },
     result: { pieces: Type.Array(closed({ bytes: contentSchema, isLast: Type.Boolean() }), { minItems: 1 }) },
-    timeoutMs: 5_000,
+    timeoutMs: 10_000,
     isDiagnostic: true,
   },
   /** Stores these contents before a change names them. The peer fetches them from the caller. */
-  stageFiles: { params: { digests }, result: { problem: Type.Optional(text) }, timeoutMs: 45_000 },
+  stageFiles: { params: { digests }, result: { problem: Type.Optional(text) }, timeoutMs: 150_000 },
   /** Runs a resource's check on new files, and puts the former ones back: here, or on a node that this one owns. */
   tryFiles: {
     params: { ...preflightRequest, isRunning: Type.Boolean(), remoteNode: Type.Optional(text) },

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ContentStore, contentDirectory, digestOf } from "../../../runtime/node/files/store.ts";
-import { fetchFrom, readPieces } from "../../../runtime/node/files/transfer.ts";
+import { fetchFrom, pacedReader } from "../../../runtime/node/files/transfer.ts";
 import { PIECE_BYTES } from "../../../runtime/protocol/peer/files.ts";
 
 test("contents of any size arrive, around a missing and a damaged one", async (t) => {
@@ -19,8 +19,14 @@ test("contents of any size arrive, around a missing and a damaged one", async (t
   await store.write([...contents, damaged]);
   writeFileSync(join(contentDirectory(directory), digestOf(damaged)), "torn");
 
+  let pausedMs = 0;
+  const after = (delayMs, resume) => {
+    pausedMs += delayMs;
+    resume();
+  };
+  const read = pacedReader(store, { after });
   const call = async (_peer, _method, params) => {
-    const response = await readPieces(store, params);
+    const response = await read(params);
     assert.ok(response.pieces.reduce((sum, { bytes }) => sum + bytes.length, 0) <= PIECE_BYTES);
     return response;
   };
@@ -28,4 +34,5 @@ test("contents of any size arrive, around a missing and a damaged one", async (t
   const arrived = [];
   for await (const some of fetchFrom({ call }, 2, wanted)) arrived.push(...some);
   assert.deepEqual(arrived.map(digestOf), contents.map(digestOf));
+  assert.ok(pausedMs >= Buffer.concat(contents).length / 1_000, "at most 1 MB in a second");
 });
