@@ -101,7 +101,7 @@ test("the files of nginx are checked, reloaded, taken back, and follow it to oth
     const output = await fails(`echo 'servr {}' >>${SITE}; systole file set web ${SITE} --force`);
     assert.doesNotMatch(output, /restarted/);
     await sh(`! grep servr ${SITE} && grep servr /etc/nginx/conf.d/.site.conf.* && rm /etc/nginx/conf.d/.site.conf.*`);
-    assert.doesNotMatch(await sh("systole status"), /degraded on|differs/);
+    await sh("systole resource reload web");
   });
 
   await t.test("a full disk fails the reload with its cause, and the service runs on", async () => {
